@@ -1,5 +1,6 @@
 """Two engines, one answer: the plain one and numpy's find the same states, the same depth and trails of one length."""
 
+from functools import partial
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ from consensus_lab.check import Bound, Exploration, Falsified, NotProved, explor
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine import select_engine
 from consensus_lab.check.engine.bounds import Budget
+from consensus_lab.check.engine.cached_moves import Memo
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.select_engine import Searching, run
 from consensus_lab.check.engine.state_space import Space
@@ -207,3 +209,28 @@ def test_the_visible_part_of_a_process_can_be_set_and_is_reported(engine: Any) -
     with pytest.raises(Falsified) as refused:
         explore(counters(requests=2), sees=lambda process: process.count, engine=engine).always(small)
     assert refused.value.verdict.story is not None
+
+
+def is_made_of_pieces(cast: Cast, bound: Bound, **options: Any) -> None:
+    """The moves that a search has put together for each part are those that the space lists for it."""
+    space = Space(cast, bound, **options)
+    run("python", space, ClaimEvaluator(space, Always((fine,))), Budget(3_000))
+    assert any(space.memos)
+    for node, memo in enumerate(space.memos):
+        listed = Memo(partial(space.moves, node), late=bound.timers == "late")
+        for seen, (count, deltas, deciding) in memo.items():
+            expected = listed[seen]
+            assert (count, sorted(deltas), sorted(deciding)) == (expected[0], sorted(expected[1]), sorted(expected[2]))
+
+
+@pytest.mark.parametrize("name", SPACES)
+def test_moves_that_are_put_together_from_pieces_are_the_moves_of_the_space(name: str) -> None:
+    cast, bound, options = SPACES[name]
+    is_made_of_pieces(cast, bound, commute=options.get("commute"))
+
+
+@settings(max_examples=20)
+@given(bounds, st.integers(1, 3))
+def test_moves_from_pieces_are_right_with_every_kind_of_fault(drawn: tuple[Links, Bound], size: int) -> None:
+    links, bound = drawn
+    is_made_of_pieces(gossip(size, links), bound)

@@ -1,8 +1,9 @@
 """Caches what the moves of a node add to a state, by the part of the state that the node sees.
 
-A search meets millions of states, but each node sees only few different parts of them. Two things save more lookups.
-Nodes that together see few different things are looked up together (`Groups`). And a node that handles each message
-independently of the others has its moves kept by message (`PerMessageMemo`).
+A search meets millions of states, but each node sees only few different parts of them. Nodes that together see few
+different things are looked up together (`Groups`). The moves for a new part are put together from pieces that are known
+already: from the moves for each single message (`PerMessageMemo`), or from the effects on each FIFO connection
+(`PerConnectionMemo`). Both give what a plain `Memo` gives, only sooner.
 """
 
 from __future__ import annotations
@@ -12,6 +13,9 @@ from functools import reduce
 from operator import or_
 from typing import NamedTuple
 
+from consensus_lab.check.engine.fifo_links import Queues
+from consensus_lab.check.engine.local_states import Packet
+from consensus_lab.check.engine.network_encoding import ConnectionChanges
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync
 
 Deltas = tuple[int, ...]
@@ -31,23 +35,41 @@ class Move(NamedTuple):
 
     choice: Choice
     delta: int  # its addition to the state
-    allowed: bool = True  # whether the bound still has room for it
+    within_bound: bool = True  # whether the bound still has room for it, apart from `fits`
     is_progress: bool = True  # see `Space.quiescent`
     unless_in_flight: tuple[int, ...] = ()  # it is no progress while each of these fields has its message in flight
     decided: tuple[int, ...] = ()  # its decisions, where their order is kept
+    fits: bool = True  # whether the FIFO links have room for the messages that it sends
+    connections: tuple[ConnectionChanges, ...] = ()  # the parts of `delta` that depend on what FIFO links hold
+
+    @property
+    def allowed(self) -> bool:
+        """Whether the search may take it."""
+        return self.within_bound and self.fits
 
 
-class Memo(dict[int, Adding]):
-    """The additions of one node's moves, by the part of the state that the node sees. For a new part it calls `moves`.
+class NodeMemo(dict[int, Adding]):
+    """The additions of one node's moves, by the part of the state that the node sees.
 
-    This is a dict with `__missing__`, because nothing else is called as often in a search.
+    Each kind is a dict with `__missing__`, because nothing else is called as often in a search.
     """
 
+    def __init__(self) -> None:
+        self.firing: dict[int, Deltas] = {}  # the additions of timers, if they are late
+        self.acting: set[int] = set()  # the parts in which late timers must wait
+
+    def essence(self, seen: int) -> int:
+        """The smallest part of what is seen that has the same moves. By default everything may matter."""
+        return seen
+
+
+class Memo(NodeMemo):
+    """Calls `moves` for each new part. Only this kind knows late timers."""
+
     def __init__(self, moves: Callable[[int], Iterable[Move]], *, late: bool) -> None:
+        super().__init__()
         self.moves = moves
         self.late = late  # whether timers fire only when nothing else can happen
-        self.firing: dict[int, Deltas] = {}  # the additions of timers, if they are late
-        self.acting: set[int] = set()
 
     def __missing__(self, seen: int) -> Adding:
         moves = [move for move in self.moves(seen) if move.allowed]
@@ -64,26 +86,25 @@ class Memo(dict[int, Adding]):
             self.acting.add(seen)
         return [move for move in moves if not isinstance(move.choice, Fire)]
 
-    def essence(self, seen: int) -> int:
-        """The smallest part of what is seen that has the same moves. Here everything may matter."""
-        return seen
-
 
 class JointMemo(dict[int, Adding]):
     """The same for several parts at once, put together from their memos."""
 
-    def __init__(self, parts: Callable[[int], Iterable[tuple[Memo | PerMessageMemo, int]]]) -> None:
+    def __init__(self, parts: Callable[[int], Iterable[tuple[NodeMemo, int]]]) -> None:
         self._parts = parts
 
     def __missing__(self, seen: int) -> Adding:
-        found = [memo[part] for memo, part in self._parts(seen)]
-        deltas = tuple([delta for _, deltas, _ in found for delta in deltas])
-        deciding = tuple([decided for _, _, deciding in found for decided in deciding])
-        adding = self[seen] = sum([count for count, _, _ in found]), deltas, deciding
+        count = 0
+        deltas: Deltas = ()
+        deciding: DecidingMoves = ()
+        for memo, part in self._parts(seen):
+            more = memo[part]
+            count, deltas, deciding = count + more[0], deltas + more[1], deciding + more[2]
+        adding = self[seen] = count, deltas, deciding
         return adding
 
 
-class PerMessageMemo(dict[int, Adding]):
+class PerMessageMemo(NodeMemo):
     """The same for a node that handles each message as if no other were waiting.
 
     Most messages in flight are old and cause no move. So the moves are found for each message alone, and states that
@@ -91,14 +112,13 @@ class PerMessageMemo(dict[int, Adding]):
     """
 
     def __init__(self, upon: Memo, anyhow: Memo, loose: Callable[[int], int], each: Callable[[int], list[int]]) -> None:
+        super().__init__()
         self._upon = upon  # moves when a single message is waiting
         self._anyhow = anyhow  # moves when no message is waiting
         self._loose = loose  # the waiting messages, as part of what is seen
         self._each = each  # splits them into single messages
         self._handled: dict[int, tuple[int, int]] = {}  # by the rest: messages tried, and those that cause a move
         self._essential = JointMemo(self._parts)
-        self.firing: dict[int, Deltas] = {}  # not used: late timers need a `Memo`
-        self.acting: set[int] = set()
 
     def __missing__(self, seen: int) -> Adding:
         adding = self[seen] = self._essential[self.essence(seen)]
@@ -114,19 +134,78 @@ class PerMessageMemo(dict[int, Adding]):
             self._handled[besides] = tried | waiting, handled
         return besides | waiting & handled
 
-    def _parts(self, seen: int) -> list[tuple[Memo | PerMessageMemo, int]]:
+    def _parts(self, seen: int) -> list[tuple[NodeMemo, int]]:
         waiting = self._loose(seen)
         besides = seen ^ waiting
-        return [*((self._upon, besides | message) for message in self._each(waiting)), (self._anyhow, besides)]
+        return [*[(self._upon, besides | message) for message in self._each(waiting)], (self._anyhow, besides)]
 
 
-Table = Memo | PerMessageMemo | JointMemo
+Pattern = tuple[int, tuple[ConnectionChanges, ...], tuple[int, ...]]
+"""A move, whatever the FIFO links hold: its addition to the rest of the state, its effects on them, its decisions."""
+
+
+class PerConnectionMemo(NodeMemo):
+    """The same for a node with FIFO links.
+
+    Which moves there are depends on the oldest message of each link, but not on the messages behind it. So a move is
+    found once for the rest of the part, and only its effects on the links are looked up for each part.
+    """
+
+    def __init__(
+        self,
+        node: int,
+        links: Queues,
+        upon: Callable[[int, Iterable[Packet]], Iterable[Move]],
+        anyhow: Callable[[int], Iterable[Move]],
+    ) -> None:
+        super().__init__()
+        self._node = node
+        self._links = links
+        self._upon = upon  # the moves in which these messages arrive
+        self._anyhow = anyhow  # all other moves
+        self._patterns: dict[tuple[int, Packet | None], list[Pattern]] = {}  # by the rest of the part, and a message
+
+    def __missing__(self, seen: int) -> Adding:
+        rest = seen & ~self._links.links_mask
+        patterns: list[Pattern] = []
+        for packet in (*self._links.arriving(self._node, seen), None):
+            known = self._patterns.get((rest, packet))
+            if known is None:
+                known = self._patterns[rest, packet] = self._find(seen, packet)
+            patterns += known
+        count, deltas, deciding = 0, [], []
+        for delta, connections, decided in patterns:
+            for changes in connections:
+                change = changes[seen & changes.mask]
+                if not change.fits:
+                    break
+                delta += change.delta
+            else:
+                count += 1
+                if decided:
+                    deciding.append((delta, decided))
+                elif delta:
+                    deltas.append(delta)
+        adding = self[seen] = count, tuple(deltas), tuple(deciding)
+        return adding
+
+    def _find(self, seen: int, packet: Packet | None) -> list[Pattern]:
+        """The moves in which this packet arrives, or those in which none does."""
+        patterns = []
+        for move in self._anyhow(seen) if packet is None else self._upon(seen, (packet,)):
+            if move.within_bound:
+                on_links = sum(changes[seen & changes.mask].delta for changes in move.connections)
+                patterns.append((move.delta - on_links, move.connections, move.decided))
+        return patterns
+
+
+Table = NodeMemo | JointMemo
 
 
 class Groups:
     """The groups of nodes that are looked up together. They are chosen again when there are many more states."""
 
-    def __init__(self, memos: Sequence[Memo | PerMessageMemo], masks: Sequence[int]) -> None:
+    def __init__(self, memos: Sequence[NodeMemo], masks: Sequence[int]) -> None:
         self._memos = memos
         self._masks = masks
         self._nodes = [range(node, node + 1) for node in range(len(memos))]

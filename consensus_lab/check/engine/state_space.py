@@ -13,14 +13,16 @@ from itertools import combinations, permutations
 from typing import ClassVar, NamedTuple
 
 from consensus_lab.check.engine.bounds import FAULTS, Bound
-from consensus_lab.check.engine.cached_moves import Memo, Move, PerMessageMemo
+from consensus_lab.check.engine.cached_moves import Memo, Move, NodeMemo, PerConnectionMemo, PerMessageMemo
 from consensus_lab.check.engine.decision_order import Commute, DecisionOrder
+from consensus_lab.check.engine.fifo_links import Queues
 from consensus_lab.check.engine.local_states import Freezer, LocalState, LocalStates, Outcome, Packet, RuleRaised
-from consensus_lab.check.engine.network_encoding import NETWORKS, Bag, Change, LimitReached, Link, StateLayout
+from consensus_lab.check.engine.network_encoding import Bag, Change, LimitReached, Link, Set, StateLayout
 from consensus_lab.check.engine.packed_state import Field
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision
 from consensus_lab.sim import Choice, Cut, Drop, Duplicate, Heal, Reset, World
 
+NETWORKS: dict[str, type[Bag]] = {"bag": Bag, "set": Set, "fifo": Queues}
 LOCAL_BITS = 20
 """Each node may have a million local states."""
 HISTORY_BITS = 32
@@ -61,7 +63,6 @@ class Space:
         self.network: Bag = NETWORKS[bound.network](self.layout)
         self.past = Past()
         self._has_faults = any(getattr(bound, name) for name in FAULTS)
-        self.refused_copies = False  # whether a step was not taken because of too many equal messages
         self._progress: dict[tuple[int, int], list[tuple[int, ...]]] = {}  # see `_is_idle`
         self.memos = [self._memo(node) for node in range(len(cast.addresses))]
         self.initial = self.encode(World.of(cast))
@@ -70,6 +71,11 @@ class Space:
     def masks(self) -> list[int]:
         """The part of a state that each node sees. The list object stays the same, and its masks grow."""
         return self.layout.masks
+
+    @property
+    def refused_copies(self) -> bool:
+        """Whether a step was not taken because of too many equal messages."""
+        return self.network.refused_copies
 
     def _field(self, width: int, *seen_by: Address) -> Field:
         return self.layout.show(self.layout.field(width), *seen_by)
@@ -102,20 +108,22 @@ class Space:
 
     # -- moves --------------------------------------------------------------------------------------------------------
 
-    def _memo(self, node: int) -> Memo | PerMessageMemo:
-        """The cache for a node's moves. It works by message if the messages do not affect each other."""
+    def _memo(self, node: int) -> NodeMemo:
+        """The cache for a node's moves. It puts them together from pieces if the messages do not affect each other."""
         late = self.bound.timers == "late"
         whole = Memo(partial(self.moves, node), late=late)
-        if late or self.bound.losses or not (self.one_by_one and self.network.is_separable):
+        if late or not self.one_by_one:
             return whole
+        if isinstance(self.network, Queues):
+            return PerConnectionMemo(node, self.network, partial(self._arrivals, node), partial(self._others, node))
         upon = Memo(partial(self._upon, node), late=False)
         return PerMessageMemo(upon, whole, partial(self.network.loose, node), self.network.each)
 
     def _upon(self, node: int, seen: int) -> Iterator[Move]:
-        """The moves of a node when only one message is waiting for it."""
-        local = self.local(self.cast.addresses[node], seen)
-        if local.process is not None:
-            yield from self._arrivals(local, seen, [self.network.only(node, seen)])
+        """The moves of a node that concern the one message from another node that is waiting for it."""
+        waiting = [self.network.only(node, seen)]
+        yield from self._arrivals(node, seen, waiting)
+        yield from self._message_faults(seen, waiting)
 
     def choices(self, state: int) -> Iterator[Move]:
         """Every move out of a state."""
@@ -124,10 +132,14 @@ class Space:
 
     def moves(self, node: int, seen: int) -> Iterator[Move]:
         """Every move of one node, which sees this part of the state."""
+        yield from self._arrivals(node, seen, self.network.arriving(node, seen))
+        yield from self._others(node, seen)
+
+    def _others(self, node: int, seen: int) -> Iterator[Move]:
+        """The moves of a node in which no message arrives."""
         me = self.cast.addresses[node]
         local = self.local(me, seen)
         if local.process is not None:
-            yield from self._arrivals(local, seen, self.network.arriving(node, seen))
             for choice, outcome in local.syncs:
                 yield self._step(choice, local, outcome, seen)
             for choice, outcome in local.firings:
@@ -138,9 +150,10 @@ class Space:
         if self.bound.cuts or self.bound.resets:
             yield from self._links(me, seen)
 
-    def _arrivals(self, local: LocalState, seen: int, packets: Iterable[Packet]) -> Iterator[Move]:
-        """The delivery of each of these packets."""
-        for packet in packets:
+    def _arrivals(self, node: int, seen: int, packets: Iterable[Packet]) -> Iterator[Move]:
+        """The delivery of each of these packets, if the node is up."""
+        local = self.local(self.cast.addresses[node], seen)
+        for packet in packets if local.process is not None else ():
             move = None if self._is_cut(packet.link, seen) else self._taking(local, packet, seen)
             if move:
                 yield move
@@ -161,17 +174,18 @@ class Space:
         """The move in which a node changes its local state, takes a packet or none, and sends others."""
         change = self.network.exchange(seen, taken, outcome.sent)
         delta = self._became(local, outcome) + change.delta
-        fits = change.fits and outcome.most_alike <= self.network.most
-        self.refused_copies |= not fits
+        within = outcome.most_alike <= self.network.most
+        self.network.refused_copies |= not within
         decided: tuple[int, ...] = ()
         if self.decision_order:
             decided = self.decision_order.numbers_of(Decision(local.me, value) for value in outcome.decided)
+        progress, unless = True, None
         if taken is not None:
             ignored = not outcome.handled and not self.network.blocks_others(seen, taken)
-            return Move(choice, delta, fits, is_progress=bool(delta or decided) and not ignored, decided=decided)
-        if outcome.local is not local or change.again is None or decided:
-            return Move(choice, delta, fits, decided=decided)
-        return Move(choice, delta, fits, is_progress=bool(change.again), unless_in_flight=change.again)
+            progress = bool(delta or decided) and not ignored
+        elif outcome.local is local and change.again is not None and not decided:
+            progress, unless = bool(change.again), change.again
+        return Move(choice, delta, within, progress, unless or (), decided, change.fits, change.connections)
 
     def after(self, state: int, move: Move) -> int:
         """The state to which a move leads."""
@@ -183,31 +197,28 @@ class Space:
 
     def _fire(self, move: Move, seen: int) -> Move:
         """The same move, counted as a timeout if those are counted."""
-        if self.timeouts is None:
-            return move._replace(allowed=move.allowed and self.bound.timeouts is None)
         most = 1 if self.bound.timeouts is None else self.bound.timeouts
-        if self.timeouts.read(seen) < most:
+        if self.timeouts is not None and self.timeouts.read(seen) < most:
             return move._replace(delta=move.delta + self.timeouts.unit)
-        return move._replace(allowed=move.allowed and self.bound.timeouts is None)
+        return move if self.bound.timeouts is None else move._replace(within_bound=False)
 
     def _faults(self, node: int, local: LocalState, seen: int) -> Iterator[Move]:
         """The faults that can happen to a node and to the packets on their way to it."""
-        if self.bound.losses or self.bound.duplicates:
-            yield from self._message_faults(node, seen)
+        yield from self._message_faults(seen, self.network.arriving(node, seen))
         if self.bound.crashes:
             for choice, outcome in local.crashes:
-                change = Change(self._became(local, outcome) + self.network.crash(seen, local.me))
-                yield from self._fault("crashes", choice, change, seen)
+                change = self.network.crash(seen, local.me)
+                yield from self._fault("crashes", choice, change, seen, self._became(local, outcome))
             for choice, outcome in local.recoveries if self.bound.recover else ():
                 move = self._step(choice, local, outcome, seen)
                 yield move._replace(delta=move.delta + self.network.recover(seen, local.me), is_progress=False)
         if self.bound.wipes:
             for choice, outcome in local.wipes:
-                yield from self._fault("wipes", choice, Change(self._became(local, outcome)), seen)
+                yield from self._fault("wipes", choice, Change(0), seen, self._became(local, outcome))
 
-    def _message_faults(self, node: int, seen: int) -> Iterator[Move]:
-        """The faults that can happen to the packets on their way to a node."""
-        for packet in self.network.arriving(node, seen):
+    def _message_faults(self, seen: int, packets: Iterable[Packet]) -> Iterator[Move]:
+        """The faults that can happen to these packets."""
+        for packet in packets if self.bound.losses or self.bound.duplicates else ():
             if packet.is_request:
                 continue
             content = (packet.sender, packet.to, packet.message)
@@ -227,14 +238,14 @@ class Space:
             if change is not None:
                 yield from self._fault("resets", Reset(one, other), change, seen)
 
-    def _fault(self, name: str, choice: Choice, change: Change, seen: int) -> Iterator[Move]:
-        """A fault, if the bound allows one more of its kind."""
+    def _fault(self, name: str, choice: Choice, change: Change, seen: int, besides: int = 0) -> Iterator[Move]:
+        """A fault, if the bound allows one more of its kind. `besides`: its addition to a local state."""
         field = self.used[name]
         if field is not None and field.read(seen) < getattr(self.bound, name):
             is_counted = name in ("crashes", "wipes")  # with the steps of the node
             if self.locals.coverage is not None and not is_counted:
                 self.locals.coverage.verbs[choice.verb] += 1
-            yield Move(choice, change.delta + field.unit, change.fits, is_progress=False)
+            yield Move(choice, change.delta + besides + field.unit, is_progress=False, connections=change.connections)
 
     def _became(self, before: LocalState, outcome: Outcome) -> int:
         at = self.at[before.me]
