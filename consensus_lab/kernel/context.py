@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 LONGEST = 1e9
 """Seconds, some thirty years: longer than any timer waits."""
 
-_send, _set_timer = maker(Send), maker(SetTimer)
+_send, _set_timer, _force = maker(Send), maker(SetTimer), maker(Force)
 
 
 class Context:
@@ -81,7 +81,7 @@ class Context:
     def force(self, record: Any) -> None:
         """Write `record` to the journal and wait for the disk: what is sent or decided after this line leaves the node
         only when the record is durable. `Node` sees to that."""
-        self._effects.append(Force(unchanging(record)))
+        self._effects.append(_force(unchanging(record)))
 
     def append(self, record: Any) -> None:
         """Write `record` to the journal without waiting for the disk; a crash may lose it.

@@ -1,8 +1,8 @@
-"""Copies of a process that copy a container only when a rule reads it.
+"""Copies of a process that copy a field only when a rule reads it.
 
-A step runs on a copy of the process, because the world before it stays as it is. Most rules touch few containers: a ZAB
-server has fourteen, and answers a ping without reading one. So during a rule the copy is of a subclass that knows the
-original, and its missing containers are looked up there by descriptors. `completed` makes an ordinary process of it.
+A step runs on a copy of the process, because the world before it stays as it is. Most rules touch few fields: a ZAB
+server has forty, and answers a ping after reading five. So during a rule the copy is of a subclass that knows the
+original, and its missing fields are looked up there by descriptors. `completed` makes an ordinary process of it.
 Containers that were never read are then shared by both, which is safe because neither changes any more.
 
 A process is copied whole if one of its user's methods may notice the subclass: see `names_used`.
@@ -12,15 +12,16 @@ from __future__ import annotations
 
 from dataclasses import MISSING, fields
 from functools import cache
-from typing import Any
+from inspect import getattr_static
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel.names_used import REVEALING, names_used_by
-from consensus_lab.kernel.process import UNCHANGING, Process, Uncopyable, _shared, own
+from consensus_lab.kernel.process import COPIED, UNCHANGING, Process, Uncopyable, _shared, own
 
 ORIGINAL = "__original__"
 """The attribute of a lazy copy that holds the attributes of the original."""
 FEW = 4
-"""It takes less time to copy fewer containers than to look them up."""
+"""A process with fewer containers is copied whole in less time than its fields are looked up."""
 _set_class = vars(object)["__class__"].__set__
 """Changes the class of an object, also of a lazy copy, whose `__class__` is that of the original."""
 
@@ -28,17 +29,13 @@ _set_class = vars(object)["__class__"].__set__
 def lazy_copy(process: Process, few: int = FEW) -> Process:
     """A copy for one step. Call `completed` after it. A process with fewer containers than `few` is copied whole."""
     kind: Any = type(process)
-    containers = _containers(kind)
-    if len(containers) < few or not containers:
+    containers, names = _kinds.get(kind) or _examined(kind)
+    if containers < few or not containers:
         return process.clone()
-    original = vars(process)
-    memory = original.copy()
-    for name in containers:
-        memory.pop(name, None)
-    for name, value in memory.items():
-        if type(value) not in UNCHANGING and id(value) not in _shared:
-            memory[name] = _own(kind, name, value)
-    memory[ORIGINAL] = original
+    original = process.__dict__
+    memory = {ORIGINAL: original}
+    if [*original] != names:  # it has other attributes, too
+        memory |= {name: _own(kind, name, value) for name, value in original.items() if name not in names}
     copy = object.__new__(_lazy(kind))
     copy.__dict__ = memory
     return copy
@@ -49,48 +46,55 @@ def completed(copy: Process) -> Process:
 
     It stays the same object, because a rule may have kept a method of it. Any other process stays as it is.
     """
-    memory = vars(copy)
+    memory = copy.__dict__
     if ORIGINAL in memory:
         _set_class(copy, type(copy).__base__)
-        copy.__dict__ = memory = memory[ORIGINAL] | memory
-        del memory[ORIGINAL]
+        copy.__dict__ = memory.pop(ORIGINAL) | memory
     return copy
 
 
 def _own(kind: type, name: str, value: Any) -> Any:
     """A copy of this attribute. The error for one that cannot be copied is that of `Process.clone`."""
     try:
-        return own(value)
+        return COPIED.get(type(value), own)(value)
     except Uncopyable as error:
         raise TypeError(f"{kind.__name__}.{name}{error}") from None
 
 
-class _Container:
-    """Finds a container of the original when it is first read, and copies it."""
+class _Field:
+    """Finds a field of the original when it is first read, and copies it."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, default: Any) -> None:
         self.name = name
+        self.default = default  # what the class itself has under this name
 
     def __get__(self, copy: Any, kind: Any = None) -> Any:
-        memory = {} if copy is None else vars(copy)
-        original = memory.get(ORIGINAL, memory)
-        if self.name not in original:
-            raise AttributeError(f"{kind.__name__!r} object has no attribute {self.name!r}", name=self.name, obj=copy)
-        memory[self.name] = copied = _own(kind, self.name, original[self.name])
-        return copied
+        try:
+            memory = copy.__dict__
+            value = memory[ORIGINAL][self.name]
+        except (AttributeError, KeyError):  # it is read from the class, or was deleted
+            if self.default is not MISSING:
+                return self.default
+            told = f"{kind.__name__!r} object has no attribute {self.name!r}"
+            raise AttributeError(told, name=self.name, obj=copy) from None
+        if type(value) not in UNCHANGING and id(value) not in _shared:
+            value = _own(kind, self.name, value)
+        memory[self.name] = value
+        return value
 
 
 def _with_all(copy: Process) -> dict[str, Any]:
-    """The attributes of a lazy copy, after all of its containers are copied."""
-    for name in _containers(type(copy).__base__):
+    """The attributes of a lazy copy, after all of them are copied."""
+    memory = vars(copy)
+    for name in memory[ORIGINAL]:
         getattr(copy, name, None)
-    return vars(copy)
+    return memory[ORIGINAL] | memory  # type: ignore[no-any-return]  # in the order of the original
 
 
 def _delete(copy: Any, name: str) -> None:
     """Delete an attribute. The original still has it, so the copy must not need the original any more."""
     kind: Any = type(copy).__base__
-    _with_all(copy)[ORIGINAL] = {}
+    copy.__dict__ = _with_all(copy) | {ORIGINAL: {}}
     kind.__delattr__(copy, name)
 
 
@@ -102,16 +106,23 @@ def _reduce(copy: Any, protocol: Any) -> Any:
     return whole.__reduce_ex__(protocol)
 
 
-@cache
-def _containers(kind: Any) -> tuple[str, ...]:
-    """The fields that begin as a new container in each process. A lazy copy looks them up when they are read.
+class _Kind(NamedTuple):
+    """How the processes of one class are copied."""
 
-    None if the process must be copied whole.
-    """
+    containers: int  # the fields that begin as a new container in each process; 0 if it must be copied whole
+    names: list[str]  # the fields that a lazy copy looks up when they are read
+
+
+_kinds: dict[type, _Kind] = {}
+
+
+def _examined(kind: Any) -> _Kind:
+    """Find out how to copy the processes of this class, and remember it."""
+    plain = [field for field in fields(kind) if not hasattr(getattr_static(kind, field.name, None), "__get__")]
+    containers = sum(field.default_factory is not MISSING for field in plain)
     if REVEALING & names_used_by(kind):
-        return ()
-    made = [field.name for field in fields(kind) if field.default_factory is not MISSING]
-    return tuple(name for name in made if not hasattr(kind, name))
+        containers = 0
+    return _kinds.setdefault(kind, _Kind(containers, [field.name for field in plain]))
 
 
 @cache
@@ -119,4 +130,5 @@ def _lazy(kind: Any) -> type[Process]:
     """The subclass for lazy copies of this class."""
     names = {"__module__": kind.__module__, "__qualname__": kind.__qualname__}
     special = {"__class__": property(lambda _: kind), "__delattr__": _delete, "__reduce_ex__": _reduce}
-    return type(kind.__name__, (kind,), {name: _Container(name) for name in _containers(kind)} | names | special)
+    looked_up = {name: _Field(name, getattr_static(kind, name, MISSING)) for name in _kinds[kind].names}
+    return type(kind.__name__, (kind,), looked_up | names | special)

@@ -60,10 +60,10 @@ def maker(kind: Callable[Parts, T]) -> Callable[Parts, T]:
     is filled. The message class must not have a `__post_init__` or a default factory.
     """
     names = [part.name for part in fields(cast(Any, kind))]
-    made: dict[str, Any] = {"__new": object.__new__, "__unfrozen": _unfrozen(kind), "__kind": kind}
+    made: dict[str, Any] = {"__unfrozen": _unfrozen(kind), "__kind": kind}
     lines = [
         f"def make({', '.join(names)}):",
-        "__made = __new(__unfrozen)",
+        "__made = __unfrozen()",
         *(f"__made.{name} = {name}" for name in names),
         "__made.__class__ = __kind",
         "return __made",
@@ -75,10 +75,9 @@ def maker(kind: Callable[Parts, T]) -> Callable[Parts, T]:
 
 
 def _unfrozen(kind: Any) -> type:
-    """A class with the same slots whose objects can change."""
-    usual = {name: vars(object)[name] for name in ("__setattr__", "__delattr__")}
-    kept = {name: vars(kind)[name] for name in ("__slots__", "__orig_bases__", "__module__") if name in vars(kind)}
-    unfrozen: type = type(kind)(kind.__name__, kind.__bases__, kept | usual)
+    """A subclass whose objects begin empty, and can change."""
+    usual = {name: vars(object)[name] for name in ("__init__", "__setattr__", "__delattr__")}
+    unfrozen: type = type(kind)(kind.__name__, (kind,), {"__slots__": (), "__module__": kind.__module__} | usual)
     return unfrozen
 
 

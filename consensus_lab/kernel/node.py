@@ -46,7 +46,8 @@ class Node:
         twin = Node.__new__(Node)
         twin.me, twin.process = self.me, process or self.process.clone()
         twin.written, twin.forced, twin.synced = self.written, self.forced, self.synced
-        twin.unwritten, twin.held, twin.rule, twin.refusal = self.unwritten, self.held, self.rule, ""
+        twin.unwritten, twin.held, twin.rule = self.unwritten, self.held, self.rule
+        twin.refusal = ""
         return twin
 
     def handle(self, sender: Address, message: Any, now: float = 0.0) -> tuple[tuple[Effect, ...], tuple[Effect, ...]]:
@@ -70,17 +71,18 @@ class Node:
             return effects
         free, records, held = [], [], []
         for effect in effects:
-            if type(effect) is Force or type(effect) is Append:
+            if type(effect) is Force:
                 records.append(effect.record)
-                self.written += 1
-                if type(effect) is Force:
-                    self.forced = self.written
+                self.forced = self.written + len(records)
+            elif type(effect) is Append:
+                records.append(effect.record)
             elif self.forced > self.synced and leaves_the_node(effect):
                 held.append((self.forced, effect))
                 continue
             free.append(effect)
         if records:  # joined once for each step, which may write thousands
             self.unwritten += tuple(records)
+            self.written += len(records)
         if held:
             self.held += tuple(held)
         return tuple(free)

@@ -173,12 +173,11 @@ def own(value: Any) -> Any:
 def _own_memory(value: T) -> T:
     """A new object of the same class, with copies of all attributes."""
     twin = object.__new__(type(value))
-    memory = vars(value).copy()
+    memory = value.__dict__.copy()
     for name, part in memory.items():
-        kind = type(part)
-        if kind not in UNCHANGING and id(part) not in _shared:
+        if type(part) not in UNCHANGING and id(part) not in _shared:
             try:
-                memory[name] = COPIED.get(kind, own)(part)
+                memory[name] = COPIED.get(type(part), own)(part)
             except Uncopyable as error:
                 raise Uncopyable(f".{name}{error}") from None
     twin.__dict__ = memory

@@ -5,7 +5,8 @@ To append to the longest sequence extends the shared list. To append to a shorte
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 from typing import Any, Generic, TypeVar, overload
 
 T = TypeVar("T")
@@ -40,6 +41,9 @@ class Growing(Sequence[T], Generic[T]):
         if not -self._length <= index < self._length:
             raise IndexError(index)
         return self._items[index if index >= 0 else self._length + index]
+
+    def __iter__(self) -> Iterator[T]:
+        return islice(self._items, self._length)
 
     def __len__(self) -> int:
         return self._length

@@ -12,11 +12,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import chain
-from typing import Protocol
+from operator import mul
+from typing import NamedTuple, Protocol
 
 MASK = (1 << 64) - 1
 GOLDEN, FIRST, SECOND = 0x9E3779B97F4A7C15, 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
 """The numbers of SplitMix64."""
+SMALLEST = 2.0**-53
+"""The distance between two numbers in [0, 1) that can be drawn."""
 LANE = 128
 """Bits for each number when several are computed at once, side by side in one long number: enough for a product of two
 numbers of 64 bits.
@@ -44,13 +47,10 @@ def _mix(value: int) -> int:
     return value ^ (value >> 31)
 
 
-def _mix_all(values: int, ones: int) -> int:
-    """Mix several numbers at once, each in a lane of its own.
-
-    `ones` has a 1 in each lane. Bits that cross lanes are cut off.
-    """
-    mask = MASK * ones
-    values = (values + GOLDEN * ones) & mask
+def _mix_all(values: int, lanes: Lanes) -> int:
+    """Mix several numbers at once, each in a lane of its own. Bits that cross lanes are cut off."""
+    mask = lanes.mask
+    values = (values + lanes.golden) & mask
     values = ((values ^ (values >> 30)) & mask) * FIRST & mask
     values = ((values ^ (values >> 27)) & mask) * SECOND & mask
     return (values ^ (values >> 31)) & mask
@@ -97,25 +97,45 @@ class Chance:
 
     def odds(self, probabilities: Mapping[str, float]) -> Odds:
         """``happens(probability, what, number)`` for several things at once, and for many numbers."""
-        return Odds({self._before((what,)): (what, likely) for what, likely in probabilities.items() if likely > 0})
+        things = tuple([(what, likely) for what, likely in probabilities.items() if likely > 0])
+        return Odds(things, [self._before((what,)) for what, _ in things])
+
+    def many(self, *purpose: str | int) -> Mapping[int, float]:
+        """``unit(*purpose, number)`` by the number, for many consecutive numbers from 0 on."""
+        return Units(self._before(purpose))
 
 
 BLOCK = 16
-"""Numbers for which `Odds` draws at once."""
+"""Numbers for which `Odds` and `Units` draw at once."""
+
+
+class Units(dict[int, float]):
+    """Numbers in [0, 1) for one purpose. With one that is missing, it draws the others of its block."""
+
+    def __init__(self, purpose: int) -> None:
+        self._purpose = purpose
+
+    def __missing__(self, number: int) -> float:
+        start, lanes = number - number % BLOCK, _lanes(BLOCK)
+        mixed = _mix_all(((self._purpose ^ start & MASK) * lanes.ones) ^ lanes.places, lanes) >> 11 & lanes.mask
+        drawn = lanes.reader.unpack(mixed.to_bytes(lanes.reader.size, "little"))
+        self.update(enumerate(map(SMALLEST.__mul__, drawn), start))
+        return self[number]
 
 
 class Odds:
     """Says which things happen for a number, such as the faults of a step.
 
-    It draws for a block of numbers and for all things at once, side by side in one long number. Most draws say no,
-    which shows as soon as the smallest of a block is compared. `Chance.happens` gives the same answers, one at a time.
+    It draws for a block of numbers and for all things at once, side by side in one long number. One subtraction
+    compares all draws with their bounds, and leaves a bit for each of the few that say yes. `Chance.happens` gives the
+    same answers, one at a time.
     """
 
-    def __init__(self, things: Mapping[int, tuple[str, float]]) -> None:
-        self._bounds = [(what, math.ceil(likely * (1 << 53)) << 11) for what, likely in things.values()]
-        self._ones, _, self._lanes = _lanes(BLOCK * len(things))
-        firsts, self._places = _blocks(len(things))
-        self._purposes = sum(before * ones for before, ones in zip(things, firsts, strict=True))
+    def __init__(self, things: tuple[tuple[str, float], ...], purposes: Sequence[int]) -> None:
+        self._things = things
+        self._lanes = _lanes(BLOCK * len(things))
+        firsts, self._places, self._bounds = _blocks(things)
+        self._purposes = sum(map(mul, purposes, firsts))
         self._happen: dict[int, dict[int, list[str]]] = {}  # by block, and by number
 
     def of(self, number: int) -> Sequence[str]:
@@ -126,15 +146,14 @@ class Odds:
         return happen.get(number, ())
 
     def _draw(self, start: int) -> dict[int, list[str]]:
-        mixed = _mix_all(self._purposes ^ (start * self._ones + self._places), self._ones)
-        drawn = self._lanes.unpack(mixed.to_bytes(self._lanes.size, "little"))
+        ones = self._lanes.ones
+        below = (self._bounds - _mix_all(self._purposes ^ (start * ones + self._places), self._lanes)) >> 64 & ones
         happen: dict[int, list[str]] = {}
-        for index, (what, bound) in enumerate(self._bounds):
-            block = drawn[index * BLOCK : (index + 1) * BLOCK]
-            if min(block) < bound:
-                for number, value in enumerate(block, start):
-                    if value < bound:
-                        happen.setdefault(number, []).append(what)
+        while below:
+            highest = below.bit_length() - 1
+            below ^= 1 << highest
+            thing, place = divmod(highest // LANE, BLOCK)
+            happen.setdefault(start + place, []).insert(0, self._things[thing][0])
         return happen
 
 
@@ -239,21 +258,35 @@ def _batches(state: int) -> Iterator[tuple[int, ...]]:
 
 def openings(seed: int, count: int) -> tuple[int, ...]:
     """The states of several streams after their first draw. Their seeds are consecutive, beginning with `seed`."""
-    ones, places, states = _lanes(count)
-    mixed = _mix_all((seed & MASK) * ones + places, ones)
-    return states.unpack(((mixed * FACTOR + SUMMAND * ones) & (MASK * ones)).to_bytes(states.size, "little"))
+    ones, places, mask, _, states = lanes = _lanes(count)
+    mixed = _mix_all((seed & MASK) * ones + places, lanes)
+    return states.unpack(((mixed * FACTOR + SUMMAND * ones) & mask).to_bytes(states.size, "little"))
 
 
 @lru_cache
-def _blocks(count: int) -> tuple[tuple[int, ...], int]:
-    """For `count` blocks of lanes: for each a number with a 1 in its lanes, and one with 0, 1, 2 ... in every block."""
-    ones, places, _ = _lanes(BLOCK)
-    starts = [LANE * BLOCK * index for index in range(count)]
-    return tuple(ones << start for start in starts), sum(places << start for start in starts)
+def _blocks(things: tuple[tuple[str, float], ...]) -> tuple[tuple[int, ...], int, int]:
+    """A block of lanes for each thing: for each a number with a 1 in its lanes; one with 0, 1, 2 ... in every block;
+    and one from which a draw that says yes can be subtracted without clearing bit 64 of its lane.
+    """
+    block = _lanes(BLOCK)
+    starts = [LANE * BLOCK * index for index in range(len(things))]
+    firsts = tuple(block.ones << start for start in starts)
+    bounds = [MASK + (math.ceil(min(likely, 1.0) * (1 << 53)) << 11) for _, likely in things]
+    return firsts, sum(block.places << start for start in starts), sum(map(mul, bounds, firsts))
+
+
+class Lanes(NamedTuple):
+    """Long numbers that help to compute in some lanes at once."""
+
+    ones: int  # 1 in each lane
+    places: int  # 0, 1, 2 ...
+    mask: int  # MASK in each lane
+    golden: int  # GOLDEN in each lane
+    reader: struct.Struct  # reads the lanes from their bytes
 
 
 @lru_cache
-def _lanes(count: int) -> tuple[int, int, struct.Struct]:
-    """For `count` lanes: a number with a 1 in each, one with 0, 1, 2 ... in them, and the struct that reads them."""
+def _lanes(count: int) -> Lanes:
     ones = sum(1 << LANE * place for place in range(count))
-    return ones, sum(place << LANE * place for place in range(count)), struct.Struct("<" + "Q8x" * count)
+    places = sum(place << LANE * place for place in range(count))
+    return Lanes(ones, places, MASK * ones, GOLDEN * ones, struct.Struct("<" + "Q8x" * count))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.kernel import (
@@ -15,8 +14,6 @@ from consensus_lab.kernel import (
     Decision,
     Disconnected,
     Effect,
-    Links,
-    Node,
     Send,
     SetTimer,
 )
@@ -26,8 +23,8 @@ from consensus_lab.kernel.message import maker
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim.choice import RuleFailed
-from consensus_lab.sim.machine import Armed, Disk, Machine, microseconds, without
-from consensus_lab.sim.network import Envelope
+from consensus_lab.sim.machine import Armed, Disk, Machine, Timers, microseconds, without
+from consensus_lab.sim.network import BAG, Envelope
 
 if TYPE_CHECKING:
     from consensus_lab.sim.world import World
@@ -35,7 +32,7 @@ if TYPE_CHECKING:
 
 PARTS = ("cast", "machines", "network", "requests", "decisions", "answers", "now", "serial", "faults", "timeouts")
 
-_machine, _envelope, _armed = maker(Machine), maker(Envelope), maker(Armed)
+_machine, _disk, _envelope, _armed = maker(Machine), maker(Disk), maker(Envelope), maker(Armed)
 
 
 class Draft:
@@ -80,23 +77,6 @@ class Draft:
         before = machine.node
         assert before is not None, f"{me} is down"
         node = before.copy(lazy_copy(before.process))
-        asked, free = self._handle(node, sender, message)
-        self.rule = node.rule.method if node.rule else "no rule"
-        self.refusal = node.refusal
-        self.asked += asked
-        if depth < machine.depth:
-            depth = machine.depth
-        held = machine.held
-        if len(node.held) > len(before.held):
-            fresh = tuple([effect for _, effect in node.held[len(before.held) :]])
-            self.held += fresh
-            held += (depth,) * len(fresh)
-        timers = self._perform(me, free, repeat(depth), machine.timers) if free else machine.timers
-        dirty = machine.dirty if before.unwritten else self.now
-        self.machines[me] = _machine(node, machine.disk, timers, machine.paused, machine.since, dirty, depth, held)
-
-    def _handle(self, node: Node, sender: Address, message: Any) -> tuple[tuple[Effect, ...], tuple[Effect, ...]]:
-        """Let a copy of a node, with a lazy copy of its process, handle a message."""
         try:
             asked, free = node.handle(sender, message, self.now / MICROSECOND)
             for effect in asked:
@@ -104,46 +84,66 @@ class Draft:
                     raise stranger(effect.to, self.machines, node.process)
         except (Exception, SystemExit) as error:  # a rule that leaves the program has failed like any other
             rule = node.rule.method if node.rule else "rule_for"
-            raise RuleFailed(node.me, completed(node.process), rule, render(message), error) from error
-        node.process = completed(node.process)
-        return asked, free
+            raise RuleFailed(me, completed(node.process), rule, render(message), error) from error
+        completed(node.process)
+        self.rule = node.rule.method if node.rule else "no rule"
+        self.refusal = node.refusal
+        self.asked += asked
+        if depth < machine.depth:
+            depth = machine.depth
+        held = machine.held
+        if node.held is not before.held:
+            fresh = tuple([effect for _, effect in node.held[len(before.held) :]])
+            self.held += fresh
+            held += (depth,) * len(fresh)
+        timers = self._perform(me, free, depth, machine.timers) if free else machine.timers
+        dirty = machine.dirty if before.unwritten else self.now
+        self.machines[me] = _machine(node, machine.disk, timers, machine.paused, machine.since, dirty, depth, held)
 
     def sync(self, me: Address, count: int | None = None) -> None:
         """Write unwritten records of `me` to its disk: all, or the first `count`.
 
         The effects that waited for them happen now.
         """
-        machine = self.machines[me]
-        assert machine.node is not None, f"{me} is down"
-        node = machine.node.copy(machine.node.process)  # no rule runs, so both worlds share the process
+        old = self.machines[me]
+        assert old.node is not None, f"{me} is down"
+        node = old.node.copy(old.node.process)  # no rule runs, so both worlds share the process
         records = node.take_records(count)
-        self.freed = node.durable(len(records))
-        disk = Disk(machine.disk.records.plus(*records), machine.disk.torn)
-        free = len(self.freed)
-        timers = self._perform(me, self.freed, machine.held[:free], machine.timers) if free else machine.timers
-        others = (timers, machine.paused, machine.since, machine.dirty, machine.depth)
-        self.machines[me] = _machine(node, disk, *others, machine.held[free:])
+        self.freed = free = node.durable(len(records))
+        disk = _disk(old.disk.records.plus(*records), old.disk.torn)
+        depths, held = old.held[: len(free)], old.held[len(free) :]
+        self.machines[me] = _machine(node, disk, old.timers, old.paused, old.since, old.dirty, old.depth, held)
+        if free and depths[0] == depths[-1]:  # they never fall, so all are equal. No timer waits for the disk
+            self._perform(me, free, depths[0], old.timers)
+        elif free:
+            self.perform(me, free, depths)
 
     def perform(self, me: Address, effects: Iterable[Effect], depths: Iterable[int]) -> None:
         """Perform effects in the order written (law 1). `depths`: the longest chain of messages that led to each."""
-        self.change(me, timers=self._perform(me, effects, depths, self.machines[me].timers))
+        for effect, depth in zip(effects, depths, strict=False):
+            self.change(me, timers=self._perform(me, (effect,), depth, self.machines[me].timers))
 
-    def _perform(
-        self, me: Address, effects: Iterable[Effect], depths: Iterable[int], timers: tuple[Armed, ...]
-    ) -> tuple[Armed, ...]:
+    def _perform(self, me: Address, effects: Iterable[Effect], depth: int, timers: Timers) -> Timers:
         """Perform effects. Returns the timers that run afterwards, instead of `timers`.
 
         The caller makes the machine once, with the timers, and the network is made once for all messages: most steps
         have several effects.
         """
         sent: list[Envelope] = []
-        for effect, depth in zip(effects, depths):  # noqa: B905 - `strict` takes as long as an effect
+        for effect in effects:
             if type(effect) is Send:
-                self._send(me, effect, depth + 1, sent)
+                self.serial += 1
+                envelope = _envelope(self.serial, me, effect.to, effect.message, self.now, self.steps, depth + 1)
+                if effect.to not in self.machines:  # a message to the client has arrived at once
+                    self.answers = self.answers.plus(envelope)
+                elif self.network.links is BAG or not self._is_disconnected(me, effect.to):
+                    sent.append(envelope)
             elif type(effect) is SetTimer:
+                self.serial += 1
                 low = microseconds(effect.low)
                 high = low if effect.high == effect.low else microseconds(effect.high)
-                timers = (*without(timers, effect.timer), _armed(self.number(), effect.timer, low, high, self.now))
+                others = without(timers, effect.timer) if timers else ()
+                timers = (*others, _armed(self.serial, effect.timer, low, high, self.now))
             elif type(effect) is CancelTimer:
                 timers = without(timers, effect.timer)
             elif type(effect) is Decide:
@@ -159,24 +159,14 @@ class Draft:
     def disarm(self, me: Address, timer: Any) -> None:
         """Stop a timer."""
         old = self.machines[me]
-        others = (old.paused, old.since, old.dirty, old.depth, old.held)
-        self.machines[me] = _machine(old.node, old.disk, without(old.timers, timer), *others)
+        timers = without(old.timers, timer)
+        self.machines[me] = _machine(old.node, old.disk, timers, old.paused, old.since, old.dirty, old.depth, old.held)
 
     # -- the network -----------------------------------------------------------------------------------------------
 
     def send(self, sender: Address, to: Address, message: Any, depth: int) -> None:
         """Send one message."""
         self.perform(sender, (Send(to, message),), (depth - 1,))
-
-    def _send(self, sender: Address, effect: Send, depth: int, sent: list[Envelope]) -> None:
-        """Add a message to those that are sent in this step. A message to the client has arrived at once."""
-        to = effect.to
-        self.serial += 1
-        envelope = _envelope(self.serial, sender, to, effect.message, self.now, self.steps, depth)
-        if to not in self.machines:
-            self.answers = self.answers.plus(envelope)
-        elif self.network.links is Links.BAG or not self._is_disconnected(sender, to):
-            sent.append(envelope)
 
     def _is_disconnected(self, sender: Address, to: Address) -> bool:
         """Whether a FIFO link has no connection.
@@ -187,7 +177,7 @@ class Draft:
 
     def receive(self, envelope: Envelope) -> None:
         """Deliver an envelope."""
-        self.network = self.network.without(envelope)
+        self.network = self.network.minus(envelope)
         self.act(envelope.to, envelope.sender, envelope.message, envelope.depth)
 
     def disconnect(self, a: Address, b: Address) -> None:

@@ -263,6 +263,8 @@ class Partition(Choice):
         named = [address for side in self.sides for address in side]
         if len(named) != len(set(named)) or not set(named) <= world.machines.keys():
             return f"each side names nodes of {', '.join(world.machines)}, none of them twice"
+        if not world.network.cuts and len(self.sides) > 1 and all(self.sides):
+            return None
         return None if any(not world.network.is_cut(link) for link in self.links(world)) else "this is already the case"
 
     def links(self, world: World | Draft) -> tuple[tuple[Address, Address], ...]:

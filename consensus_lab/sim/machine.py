@@ -26,6 +26,9 @@ class Armed:
     since: int
 
 
+Timers = tuple[Armed, ...]
+
+
 @value
 class Disk:
     """The records on a disk, and perhaps a torn one: half written when the power failed, and cut off at recovery."""
@@ -64,7 +67,7 @@ class Machine:
     def armed(self, timer: Any) -> Armed | None:
         """The running timer equal to this one."""
         for armed in self.timers:
-            if alike(armed.timer, timer):
+            if type(armed.timer) is type(timer) and alike(armed.timer, timer):
                 return armed
         return None
 
@@ -76,7 +79,7 @@ class Machine:
 def without(timers: tuple[Armed, ...], timer: Any) -> tuple[Armed, ...]:
     """Running timers except the one equal to this."""
     for place, armed in enumerate(timers):
-        if alike(armed.timer, timer):
+        if type(armed.timer) is type(timer) and alike(armed.timer, timer):
             return timers[:place] + timers[place + 1 :]
     return timers
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from consensus_lab.kernel import CLIENT, Address, Links
-from consensus_lab.kernel.message import value
+from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim.choice import Choice
+from consensus_lab.sim.network import FIFO
 
 if TYPE_CHECKING:
     from consensus_lab.sim.draft import Draft
@@ -55,12 +56,13 @@ class Deliver(OfEnvelope):
             return OfEnvelope.refusal(self, world)
         if network.cuts and network.is_cut(found.link):
             return f"the link {self.sender} -> {self.to} is cut"
-        if network.links is Links.FIFO and not network.is_next(found):
+        if network.links is FIFO and found is not network.flight[0] and not network.is_next(found):
             return f"an older message from {self.sender} to {self.to} comes first (FIFO link)"
         return down_or_paused(world, self.to)
 
     def perform(self, draft: Draft) -> None:
-        draft.receive(self.envelope(draft))
+        envelope, draft.network = draft.network.take(self.sender, self.to, self.message)
+        draft.act(self.to, self.sender, envelope.message, envelope.depth)
 
 
 @value
@@ -113,10 +115,12 @@ class Sync(Choice):
         return self.node
 
     def refusal(self, world: World) -> str | None:
-        reason = not_running(world, self.node)
-        unwritten = 0 if reason else len(world.machines[self.node].unwritten)
+        machine = world.machines.get(self.node)
+        if machine is None or machine.node is None or machine.paused:
+            return not_running(world, self.node)
+        unwritten = len(machine.node.unwritten)
         if not unwritten:
-            return reason or "it has written nothing that is not durable yet"
+            return "it has written nothing that is not durable yet"
         return None if self.only <= unwritten else f"{self.node} has only {unwritten} unwritten records"
 
     def perform(self, draft: Draft) -> None:
@@ -149,6 +153,10 @@ class Submit(Choice):
         draft.act(self.to, CLIENT, self.request)
 
 
+delivery, firing, syncing = maker(Deliver), maker(Fire), maker(Sync)
+"""The same as these classes, for pickers, which make one in each step."""
+
+
 def not_running(world: World, node: Address) -> str | None:
     """The reason why this node cannot act: it does not exist, is down or is paused."""
     if node not in world.machines:
@@ -176,7 +184,7 @@ def every_move(world: World) -> Iterator[Choice]:
     network, machines = world.network, world.machines
     heads = set()
     for envelope in distinct(network.flight):
-        blocked = envelope.link in heads and network.links is Links.FIFO
+        blocked = envelope.link in heads and network.links is FIFO
         heads.add(envelope.link)
         if not blocked and machines[envelope.to].running and not network.is_cut(envelope.link):
             yield Deliver(envelope.sender, envelope.to, envelope.message)

@@ -7,13 +7,14 @@ is lost, so are all messages on it.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from dataclasses import replace
 from typing import Any
 
 from consensus_lab.kernel import Address, Disconnected, Links, message
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import alike, render
 
+BAG, FIFO = Links.BAG, Links.FIFO
+"""Each step asks for these several times, and Python 3.11 is slow to find a member of an enum."""
 Link = tuple[Address, Address]
 """One direction between two nodes: (sender, to)."""
 Cuts = tuple[tuple[Link, int], ...]
@@ -51,11 +52,11 @@ class Network:
     cuts: Cuts = ()
 
     def is_cut(self, link: Link) -> bool:
-        return bool(self.cuts) and any(link == cut for cut, _ in self.cuts)
+        return link in dict(self.cuts)
 
     def is_next(self, envelope: Envelope) -> bool:
         """Whether this message can arrive next: on a FIFO network it must be the oldest one of its link."""
-        if self.links is Links.BAG:
+        if self.links is BAG:
             return True
         sender, to = envelope.sender, envelope.to
         for other in self.flight:
@@ -65,7 +66,7 @@ class Network:
 
     def next_ones(self) -> Collection[Envelope]:
         """All messages that can arrive next."""
-        if self.links is Links.BAG:
+        if self.links is BAG or len(self.flight) < 2:
             return self.flight
         oldest: dict[Link, Envelope] = {}
         for envelope in self.flight:
@@ -74,7 +75,8 @@ class Network:
 
     def on(self, link: Link) -> Iterator[Envelope]:
         """The messages in flight on this link, the oldest first."""
-        return (envelope for envelope in self.flight if envelope.link == link)
+        sender, to = link
+        return (envelope for envelope in self.flight if envelope.to == to and envelope.sender == sender)
 
     def find(self, sender: Address, to: Address, content: Any) -> Envelope | None:
         """The oldest envelope with this sender, receiver and content."""
@@ -88,26 +90,28 @@ class Network:
     def plus(self, *envelopes: Envelope) -> Network:
         return _network(self.links, self.flight + envelopes, self.cuts)
 
-    def without(self, envelope: Envelope) -> Network:
-        """Without this envelope, which is in flight."""
-        place = 0
-        for other in self.flight:
-            if other is envelope:
-                break
-            place += 1
-        return _network(self.links, self.flight[:place] + self.flight[place + 1 :], self.cuts)
+    def take(self, sender: Address, to: Address, content: Any) -> tuple[Envelope, Network]:
+        """What `find` finds, which must be in flight, and the network without it."""
+        flight = self.flight
+        for place, envelope in enumerate(flight):
+            if envelope.to != to or envelope.sender != sender:
+                continue
+            if envelope.message is content or alike(envelope.message, content):
+                return envelope, _network(self.links, flight[:place] + flight[place + 1 :], self.cuts)
+        raise AssertionError(f"nothing in flight for {sender} -> {to} {render(content)}")
 
     def minus(self, *envelopes: Envelope) -> Network:
         gone = set(map(id, envelopes))
-        return Network(self.links, tuple([e for e in self.flight if id(e) not in gone]), self.cuts)
+        return _network(self.links, tuple([e for e in self.flight if id(e) not in gone]), self.cuts)
 
     def cut(self, links: Iterator[Link] | tuple[Link, ...], now: int) -> Network:
         fresh = tuple((link, now) for link in links if not self.is_cut(link))
-        return replace(self, cuts=tuple(sorted(self.cuts + fresh)))
+        return _network(self.links, self.flight, tuple(sorted(self.cuts + fresh)))
 
     def heal(self, *links: Link) -> Network:
         """Repair these links, or every link if none is named."""
-        return replace(self, cuts=tuple((cut, since) for cut, since in self.cuts if links and cut not in links))
+        left = tuple([(cut, since) for cut, since in self.cuts if links and cut not in links])
+        return _network(self.links, self.flight, left)
 
     def is_broken(self, link: Link) -> bool:
         """On FIFO links: whether the connection was lost and the sender has not been notified yet."""

@@ -13,7 +13,7 @@ from typing import Protocol
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Line
 from consensus_lab.sim.choice import Choice, Impossible
-from consensus_lab.sim.moves import Deliver, Fire, Sync, every_move
+from consensus_lab.sim.moves import Deliver, Fire, Sync, delivery, every_move, firing, syncing
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.seeded import Seeded
 from consensus_lab.sim.world import Pick, World, WorldStep, WorldTrace
@@ -71,19 +71,32 @@ class Rounds:
         return None if chosen is None else Pick(chosen)
 
     def _soonest(self, world: World) -> Choice | None:
-        """What `among` would choose from all moves, if it is a disk or a message: these need not all be compared."""
+        """What `among` would choose from all moves, in the usual cases, without making all moves."""
         machines, network = world.machines, world.network
         for address, machine in machines.items():
-            if machine.node is not None and machine.node.unwritten and not machine.paused:
-                return Sync(address)
+            node = machine.node
+            if node is not None and node.unwritten and not machine.paused:
+                return syncing(address, 0)
         first = None
         for envelope in network.next_ones():
             if first is None or envelope.depth < first.depth:
                 open_ = machines[envelope.to].running and not (network.cuts and network.is_cut(envelope.link))
                 first = envelope if open_ else first
-        if first is None or network.find(first.sender, first.to, first.message) is not first:
+        if first is None:
+            return None if world.requests else self._first_timer(world)
+        if network.find(first.sender, first.to, first.message) is not first:
             return None  # of equal messages only the oldest can be chosen
-        return Deliver(first.sender, first.to, first.message)
+        return delivery(first.sender, first.to, first.message)
+
+    @staticmethod
+    def _first_timer(world: World) -> Choice | None:
+        """The timer that may fire first."""
+        first, earliest = None, 0
+        for address, machine in world.machines.items():
+            for armed in () if machine.paused else machine.timers:
+                if first is None or armed.since + armed.low < earliest:
+                    first, earliest = (address, armed.timer), armed.since + armed.low
+        return None if first is None else firing(*first)
 
     def among(self, world: World, moves: Sequence[Choice]) -> Choice | None:
         """The one of these moves that comes first; None if there are none."""

@@ -6,29 +6,33 @@ cached: machines and envelopes never change, and a world shares them with the on
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 
-from consensus_lab.kernel import Address, Links
+from consensus_lab.kernel import Address
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim.chance import Chance, Distribution
 from consensus_lab.sim.choice import Choice
 from consensus_lab.sim.conditions import CALM, Conditions
 from consensus_lab.sim.faults import Delay, Drop, Duplicate, Heal, Recover, Resume, every_fault
 from consensus_lab.sim.machine import Armed, Machine, microseconds
-from consensus_lab.sim.moves import Deliver, Fire, OfEnvelope, Submit, Sync
-from consensus_lab.sim.network import Cuts, Envelope
+from consensus_lab.sim.moves import OfEnvelope, Submit, delivery, firing, syncing
+from consensus_lab.sim.network import FIFO, Cuts, Envelope
 from consensus_lab.sim.world import Pick, World
 
 SECOND = microseconds(1.0)
-Event = tuple[int, int, int, int, Choice]
-"""When it is due in microseconds, its serial number, its rank, the place of its node, and what happens then.
+Event = tuple[int, int, int, int, Choice | Envelope | None]
+"""When it is due in microseconds, its serial number, its rank, the place of its node, and what happens or arrives then.
 
 The smallest comes first. No two events of a world have the first four parts in common, so choices are never compared.
 """
-OF_MACHINE, REPAIR, REQUEST = range(3)
+ARRIVAL, OF_MACHINE, REPAIR, REQUEST = range(4)
 """Ranks: which of two events comes first if they are due at the same time, and neither has a serial number."""
+NEVER: Event = (1 << 128, 0, 0, 0, None)
+_pick = partial(tuple.__new__, Pick)
+"""Makes a Pick from a pair in half of the time."""
 
 
 @dataclass
@@ -52,72 +56,70 @@ class Seeded:
         self._strikes = self.chance.odds(per_step) if any(per_step.values()) else None  # by step
         per_message = {"loss": on.loss, "delay": on.delay, "duplicate": on.duplication}
         self._harm = self.chance.odds(per_message) if any(per_message.values()) else None  # by serial number
-        self._units: dict[str, Callable[[int], float]] = {"timer": self.chance.series("timer")}
-        self._arrivals: dict[int, tuple[Envelope, int]] = {}  # by serial number: when it arrives
+        self._units: dict[str, Callable[[int], float]] = {}  # by purpose
+        self._latencies, self._waits = self.chance.many("latency"), self.chance.many("timer")  # by serial number
+        self._arrivals: dict[int, Event] = {}  # by the id of the envelope, which the event keeps alive
         self._timers: dict[int, tuple[Armed, Event]] = {}  # by serial number: when it fires
-        self._events: dict[Address, tuple[Machine, Event | None]] = {}  # the next event of each machine
-        self._healed: tuple[Cuts, Event | None] = ((), None)  # the first repair of these links
+        self._machines: dict[Address, Machine] = {}  # those of the world before
+        self._places: dict[Address, int] = {}
+        self._events: dict[Address | None, Event] = {None: NEVER}  # the next event of each machine that has one
+        self._actor: Address | None = None  # of the last pick: mostly only its machine has changed since
+        self._healed: tuple[Cuts, Event] = ((), NEVER)  # the first repair of these links
 
     def pick(self, world: World) -> Pick | None:
         """The next event, or a fault."""
         if self._cached_for is not self.conditions:
             self._begin()
-        if self._strikes is not None and not self._spent(world):
-            strike = self._fault(world, self._strikes.of(world.steps))
+        struck = self._strikes and self._strikes.of(world.steps)
+        if struck and not self._spent(world):
+            strike = self._fault(world, struck)
             if strike is not None:
                 return Pick(strike, world.now)
-        envelope, due, serial = self._next_arrival(world)
-        event = self._next_other(world)
-        if event is not None and (envelope is None or event[:2] < (due, serial)):
-            return Pick(event[-1], max(event[0], world.now))
-        return None if envelope is None else Pick(self._delivery(world, envelope), max(due, world.now))
+        due, _, _, _, what = self._next_arrival(world, self._next_other(world))
+        if what is None:
+            return None
+        if isinstance(what, Envelope):
+            choice, self._actor = self._delivery(world, what), what.to
+        else:
+            choice, self._actor = what, what.actor
+        return _pick((choice, due if due > world.now else world.now))
 
     # -- what is due when ------------------------------------------------------------------------------------------
 
-    def _next_arrival(self, world: World) -> tuple[Envelope | None, int, int]:
-        """The message that arrives next, when, and its serial number. None if all must wait."""
-        machines, network, arrivals = world.machines, world.network, self._arrivals
-        held = network.cuts if network.links is Links.FIFO else ()  # elsewhere a message is lost at a cut
-        first, earliest, serial = None, 0, 0
+    def _next_arrival(self, world: World, first: Event) -> Event:
+        """The next arrival of a message that need not wait, if it is before `first`. Otherwise `first`."""
+        network, arrivals = world.network, self._arrivals
         for envelope in network.next_ones():
-            known = arrivals.get(envelope.serial)
-            due = known[1] if known is not None and known[0] is envelope else self._arrives(envelope)
-            if first is not None and (due > earliest or (due == earliest and envelope.serial > serial)):
-                continue
-            machine = machines[envelope.to]
-            if (machine.paused and machine.node is not None) or (held and network.is_cut(envelope.link)):
-                continue
-            first, earliest, serial = envelope, due, envelope.serial
-        return first, earliest, serial
+            event = arrivals.get(id(envelope)) or self._arrives(envelope)
+            if event < first:
+                machine = world.machines[envelope.to]
+                held = network.cuts and network.links is FIFO and network.is_cut(envelope.link)  # elsewhere it is lost
+                if not held and not (machine.paused and machine.node is not None):
+                    first = event
+        return first
 
-    def _arrives(self, envelope: Envelope) -> int:
-        slow = self.conditions.slow.get(envelope.to, 1.0)
-        latency = round(self.draw("latency", envelope.serial, self.conditions.latency) * slow)
+    def _arrives(self, envelope: Envelope) -> Event:
+        latency = round(self.conditions.latency.seconds(self._latencies[envelope.serial]) * MICROSECOND)
+        if self.conditions.slow:
+            latency = round(latency * self.conditions.slow.get(envelope.to, 1.0))
         due = envelope.sent + latency + envelope.delays * SECOND
-        self._arrivals[envelope.serial] = envelope, due
-        return due
+        event = self._arrivals[id(envelope)] = due, envelope.serial, ARRIVAL, 0, envelope
+        return event
 
-    def _next_other(self, world: World) -> Event | None:
-        """The next events of all machines, links and clients."""
-        events, first, place = self._events, None, 0
-        for address, machine in world.machines.items():
-            known = events.get(address)
-            if known is None or known[0] is not machine:
-                known = events[address] = machine, self._next_of(address, machine, place)
-            event = known[1]
-            if event is not None and (first is None or event < first):
-                first = event
-            place += 1
+    def _next_other(self, world: World) -> Event:
+        """The next event of all machines, links and clients."""
+        machines, actor = world.machines, self._actor
+        if actor is not None and actor in machines and actor in self._machines:
+            self._look_at(actor, machines[actor])
+        if machines != self._machines:  # this passes over the same objects at once
+            self._look_at_all(machines)
+        first = min(self._events.values())
         cuts = world.network.cuts
         if cuts:
             if self._healed[0] is not cuts:
-                self._healed = cuts, min(self._of_links(cuts, place), default=None)
-            repair = self._healed[1]
-            if repair is not None and (first is None or repair < first):
-                first = repair
-        if world.requests:
-            first = min([*([first] if first else ()), *self._of_clients(world)], default=None)
-        return first
+                self._healed = cuts, min(self._of_links(cuts, len(machines)), default=NEVER)
+            first = min(first, self._healed[1])
+        return min([first, *self._of_clients(world)]) if world.requests else first
 
     def _of_links(self, cuts: Cuts, place: int) -> Iterator[Event]:
         """The repairs of links. Their places follow those of the nodes."""
@@ -131,30 +133,51 @@ class Seeded:
         waiting = ((to, request) for to, request in world.requests if world.machines[to].running)
         yield from ((world.now, 0, REQUEST, 0, Submit(to, request)) for to, request in islice(waiting, 1))
 
-    def _next_of(self, address: Address, machine: Machine, place: int) -> Event | None:
+    def _look_at_all(self, machines: Mapping[Address, Machine]) -> None:
+        """Find the next events of all machines that have changed."""
+        if [*machines] != [*self._places]:
+            self._machines, self._events = {}, {None: NEVER}
+            self._places = {address: place for place, address in enumerate(machines)}
+        for address, machine in machines.items():
+            if machine is not self._machines.get(address):
+                self._look_at(address, machine)
+
+    def _look_at(self, address: Address, machine: Machine) -> None:
+        """Find the next event of a machine that has changed."""
+        self._machines[address] = machine
+        node = machine.node
+        if machine.timers or node is None or node.unwritten or machine.paused:
+            self._events[address] = self._next_of(address, machine, self._places[address])
+        elif address in self._events:
+            del self._events[address]
+
+    def _next_of(self, address: Address, machine: Machine, place: int) -> Event:
         """The first thing that one machine waits for: its disk or a timer, or its repair."""
         if machine.node is None or machine.paused:
             if self.conditions.outage is None:
-                return None
+                return NEVER
             repair = Resume(address) if machine.up else Recover(address)
             outage = self.draw(f"mend {address}", machine.since, self.conditions.outage)
             return machine.since + outage, 0, REPAIR, place, repair
-        first: Event | None = None
+        first = NEVER
         if machine.node.unwritten:
             slow = self.conditions.slow.get(address, 1.0)
             latency = self.draw(f"disk {address}", len(machine.disk.records), self.conditions.disk)
-            first = machine.dirty + round(latency * slow), 0, OF_MACHINE, place, Sync(address)
+            first = machine.dirty + round(latency * slow), 0, OF_MACHINE, place, syncing(address, 0)
         for armed in machine.timers:
             known = self._timers.get(armed.serial)
             event = known[1] if known is not None and known[0] is armed else self._fires(address, armed, place)
-            if first is None or event < first:
+            if event < first:
                 first = event
         return first
 
     def _fires(self, address: Address, armed: Armed, place: int) -> Event:
-        drawn = armed.low + round((armed.high - armed.low) * self._units["timer"](armed.serial))
-        due = armed.since + round(drawn / self.conditions.clocks.get(address, 1.0))
-        event = due, armed.serial, OF_MACHINE, place, Fire(address, armed.timer)
+        drawn = armed.low
+        if armed.high > armed.low:
+            drawn += round((armed.high - armed.low) * self._waits[armed.serial])
+        clocks = self.conditions.clocks
+        due = armed.since + (round(drawn / clocks[address]) if address in clocks else drawn)
+        event = due, armed.serial, OF_MACHINE, place, firing(address, armed.timer)
         self._timers[armed.serial] = armed, event
         return event
 
@@ -170,13 +193,15 @@ class Seeded:
     def _delivery(self, world: World, arriving: Envelope) -> Choice:
         """Deliver a message, or what happens to it instead: it is lost, repeated or delayed."""
         three = (arriving.sender, arriving.to, arriving.message)
-        if world.machines[arriving.to].node is None or (world.network.cuts and world.network.is_cut(arriving.link)):
+        network = world.network
+        if world.machines[arriving.to].node is None or (network.cuts and network.is_cut(arriving.link)):
             return Drop(*three)
-        fault = self._message_fault(world, three)
-        return fault(*three) if fault else Deliver(*three)
+        may_fail = self._harm is not None and network.links is not FIFO
+        fault = self._message_fault(world, three) if may_fail else None
+        return fault(*three) if fault else delivery(*three)
 
     def _message_fault(self, world: World, three: tuple[Address, Address, object]) -> type[OfEnvelope] | None:
-        if self._harm is None or world.network.links is Links.FIFO or self._spent(world):
+        if self._harm is None or self._spent(world):
             return None
         envelope = world.network.find(*three)  # of equal messages the oldest, which is the one that a choice means
         assert envelope is not None

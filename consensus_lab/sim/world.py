@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any, NamedTuple, TypeVar
 
-from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Start, Violation
+from consensus_lab.kernel import Address, Cast, Decision, Invariant, Node, Process, Start, Violation
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.trace import MICROSECOND, Step, Trace
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.draft import Draft
 from consensus_lab.sim.faults import every_fault
-from consensus_lab.sim.machine import Machine, booted
+from consensus_lab.sim.machine import Machine
 from consensus_lab.sim.moves import every_move
 from consensus_lab.sim.network import Envelope, Network
 
@@ -56,12 +56,12 @@ class World:
     @classmethod
     def of(cls, cast: Cast) -> World:
         """The first world of a cast: all nodes have started, and the rules for Start have run."""
-        machines = {address: Machine(booted(address, cast.fresh(address), Growing())) for address in cast.addresses}
-        draft = Draft(cls(cast, machines, Network(cast.links), cast.requests), 0)
+        machines = {address: _machine(Node(address, cast.fresh(address))) for address in cast.addresses}
+        draft = Draft(_world(cast, machines, Network(cast.links), cast.requests), 0)
         for address in sorted(machines):
             if cast.processes[address].hears(Start):
                 draft.act(address, address, Start())
-        return cls(**draft.parts(), steps=0)
+        return _world(**draft.parts(), steps=0)
 
     # -- what could happen, and what does ------------------------------------------------------------------------
 
@@ -84,7 +84,7 @@ class World:
             raise Impossible(choice, reason, self.moves())
         if at is None:
             at = max(self.now + TICK, choice.earliest(self))
-        draft = Draft(self, max(at, self.now))
+        draft = Draft(self, at if at > self.now else self.now)
         choice.perform(draft)
         return self.finished(choice, draft)
 
@@ -145,5 +145,5 @@ class World:
         return tuple(filter(None, (claim.refute(self) for claim in claims)))
 
 
-_world = maker(World)
+_world, _machine = maker(World), maker(Machine)
 _step: Callable[..., WorldStep] = maker(Step)

@@ -93,6 +93,22 @@ def test_a_lazy_copy_has_no_attribute_that_the_original_has_not() -> None:
         lazy_copy(Clerk("north")).desk  # type: ignore[attr-defined]  # noqa: B018
 
 
+def test_an_attribute_that_is_no_field_is_copied_too() -> None:
+    original = Clerk("north")
+    original.notes = ["old"]  # type: ignore[attr-defined]
+    del original.doors  # so it has as many attributes as before
+    lazy = lazy_copy(original)
+    lazy.notes.append("new")  # type: ignore[attr-defined]
+    assert vars(completed(lazy)) == vars(original) | {"notes": ["old", "new"]}
+    assert vars(original)["notes"] == ["old"]
+
+
+def test_a_lazy_copy_shows_the_value_of_the_original_and_not_the_default_of_the_class() -> None:
+    lazy = lazy_copy(Clerk("north", found=[1]))
+    assert isinstance(lazy, Clerk)
+    assert (lazy.found, type(lazy).found) == ([1], None)
+
+
 class Curious(Clerk):
     """Has rules that could notice that they run on a copy of another class."""
 

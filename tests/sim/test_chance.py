@@ -22,6 +22,13 @@ def test_several_draws_at_once_are_the_same_as_one_by_one(seed: int, likely: dic
         assert list(odds.of(number)) == [what for what in likely if chance.happens(likely[what], what, number)]
 
 
+@given(seeds, st.text(max_size=8), st.integers(0, 2**40))
+def test_draws_in_blocks_are_the_same_as_one_by_one(seed: int, purpose: str, start: int):
+    many, chance = Chance(seed).many(purpose), Chance(seed)
+    for number in range(start, start + 20):
+        assert many[number] == chance.unit(purpose, number)
+
+
 def test_draws_are_pinned():
     # A change here changes every seeded trace that anybody has saved.
     purposes = ((0, "a", 0), (7, "latency", 1), (7, "é", 2))
