@@ -11,8 +11,9 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import ClassVar, Protocol, TypeGuard, runtime_checkable
 
-from consensus_lab.kernel import Address, View, invariant, message
+from consensus_lab.kernel import Address, View, invariant, message, summary
 from consensus_lab.kernel.cast import numbered, refuse_unless
+from consensus_lab.kernel.invariant import first_of
 from consensus_lab.kernel.notation import render
 
 # -- the words that every solution shares -----------------------------------------------------------------------------
@@ -158,9 +159,14 @@ def non_triviality(view: View) -> str | None:
 
 @invariant("LOCKS", "locks are released after a decision")
 def release(view: View) -> str | None:
-    for address, process in view.processes.items():
-        if is_voter(process) and process.state.name in ("COMMIT", "ABORT") and process.lock:
-            return f"{address} decided to {process.state.value}, but {process.lock} still holds its resource"
+    return first_of(view, keeps_its_lock)
+
+
+@summary
+def keeps_its_lock(view: View, address: Address) -> str | None:
+    process = view.processes.get(address)
+    if is_voter(process) and process.state.name in ("COMMIT", "ABORT") and process.lock:
+        return f"{address} decided to {process.state.value}, but {process.lock} still holds its resource"
     return None
 
 

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.kernel import Address, View, invariant, summary
+from consensus_lab.kernel.invariant import first_of
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.election.elector import SETTLED
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State, Vote, address_of
@@ -19,70 +20,102 @@ from consensus_lab.protocols.election.peer import Peer
 
 @invariant("QUORUM", "a server that has a leader has seen a quorum of voters support it")
 def settled_by_quorum(view: View) -> str | None:
+    return first_of(view, settled_without_quorum)
+
+
+@summary
+def settled_without_quorum(view: View, address: Address) -> str | None:
     """Check the notifications that the server has kept."""
-    for address, peer in peers(view).items():
-        seen = [backers(peer, peer.recvset), backers(peer, peer.out_of_election)]
-        if peer.state in SETTLED and not any(map(peer.quorum.reached, seen)):
-            most = ", ".join(sorted(seen[len(seen[0]) < len(seen[1])])) or "nobody"
-            return f"{address} is {peer.state.value} with {peer.leader} as leader, and has seen only {most} support it"
-    return None
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer) or peer.state not in SETTLED:
+        return None
+    seen = [backers(peer, peer.recvset), backers(peer, peer.out_of_election)]
+    if any(map(peer.quorum.reached, seen)):
+        return None
+    most = ", ".join(sorted(seen[len(seen[0]) < len(seen[1])])) or "nobody"
+    return f"{address} is {peer.state.value} with {peer.leader} as leader, and has seen only {most} support it"
 
 
 @invariant("HIGHEST", "a leader's log is at least as good as the logs of a quorum")
 def leader_knows_enough(view: View) -> str | None:
+    return first_of(view, leads_with_too_little)
+
+
+@summary
+def leads_with_too_little(view: View, address: Address) -> str | None:
     """Compare peerEpoch, zxid and sid as they are on disk, whatever the servers have sent."""
-    worth = {address: worth_of(peer) for address, peer in everyone(view).items()}
-    for address, peer in peers(view).items():
-        surpassed = [voter for voter in worth if worth[voter] <= worth[address]]
-        if peer.state is State.LEADING and not peer.quorum.reached(surpassed):
-            better = [voter for voter in worth if voter in peer.quorum.members and worth[voter] > worth[address]]
-            return f"{address} leads with {render(worth[address])}, but {better[0]} has {render(worth[better[0]])}"
-    return None
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer) or peer.state is not State.LEADING:
+        return None
+    worth = {voter: worth_of(other) for voter, other in everyone(view).items()}
+    if peer.quorum.reached([voter for voter in worth if worth[voter] <= worth[address]]):
+        return None
+    better = [voter for voter in worth if voter in peer.quorum.members and worth[voter] > worth[address]]
+    return f"{address} leads with {render(worth[address])}, but {better[0]} has {render(worth[better[0]])}"
 
 
 @invariant("LEADING", "a server that joins a leader of others has heard from it that it leads")
 def leader_spoke(view: View) -> str | None:
+    return first_of(view, joined_unheard)
+
+
+@summary
+def joined_unheard(view: View, address: Address) -> str | None:
     """This does not apply if the server has counted the votes itself."""
-    for address, peer in peers(view).items():
-        if peer.state not in SETTLED or peer.leader == address or elected_itself(peer):
-            continue
-        said = [notes[peer.leader] for notes in (peer.recvset, peer.out_of_election) if peer.leader in notes]
-        if not any(note.state is State.LEADING for note in said):
-            return f"{address} joined {peer.leader}, from which it has never heard that it leads"
-    return None
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer) or peer.state not in SETTLED or peer.leader == address or elected_itself(peer):
+        return None
+    said = [notes[peer.leader] for notes in (peer.recvset, peer.out_of_election) if peer.leader in notes]
+    if any(note.state is State.LEADING for note in said):
+        return None
+    return f"{address} joined {peer.leader}, from which it has never heard that it leads"
 
 
 @invariant("ONE", "no two leaders each have a quorum of followers")
 def one_leader(view: View) -> str | None:
     """Two servers may believe that they lead, but only one may have a quorum of followers."""
     following = {leader: followers(view, leader) for leader in leaders(view)}
-    able = [leader for leader, those in following.items() if peers(view)[leader].quorum.reached(those)]
+    able = [leader for leader, those in following.items() if everyone(view)[leader].quorum.reached(those)]
     return f"{able[0]} and {able[1]} both lead, and both have a quorum" if len(able) > 1 else None
 
 
 @invariant("OBSERVERS", "an observer neither leads nor follows, and gets no votes")
 def observers_do_not_count(view: View) -> str | None:
-    for address, peer in peers(view).items():
-        if address not in peer.quorum.members and peer.state in (State.FOLLOWING, State.LEADING):
-            return f"{address} is an observer, and {peer.state.value}"
-        if peer.proposal != NOBODY and address_of(peer.proposal.sid) not in peer.quorum.members:
-            return f"{address} votes for {address_of(peer.proposal.sid)}, an observer"
+    return first_of(view, counts_an_observer)
+
+
+@summary
+def counts_an_observer(view: View, address: Address) -> str | None:
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer):
+        return None
+    if address not in peer.quorum.members and peer.state in (State.FOLLOWING, State.LEADING):
+        return f"{address} is an observer, and {peer.state.value}"
+    if peer.proposal != NOBODY and address_of(peer.proposal.sid) not in peer.quorum.members:
+        return f"{address} votes for {address_of(peer.proposal.sid)}, an observer"
     return None
 
 
 @invariant("WEIGHT", "a server of weight 0 never leads")
 def the_weightless_do_not_lead(view: View) -> str | None:
-    winners = [address for address in leaders(view) if address in peers(view)[address].weightless]
+    winners = [address for address in leaders(view) if address in everyone(view)[address].weightless]
     return f"{winners[0]} leads, and has weight 0" if winners else None
 
 
 @invariant("ROUND", "a server counts only votes of its own round")
 def counted_in_one_round(view: View) -> str | None:
+    return first_of(view, counts_another_round)
+
+
+@summary
+def counts_another_round(view: View, address: Address) -> str | None:
     """A server may go back to an earlier round only to join a running ensemble, and not while it counts votes."""
-    for address, peer in peers(view).items():
-        for voter, vote in peer.recvset.items() if peer.state is State.LOOKING else ():
-            if vote.election_epoch != peer.logical_clock:
-                return f"{address} is in round {peer.logical_clock}, and counts {voter}'s {render(vote)}"
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer) or peer.state is not State.LOOKING:
+        return None
+    for voter, vote in peer.recvset.items():
+        if vote.election_epoch != peer.logical_clock:
+            return f"{address} is in round {peer.logical_clock}, and counts {voter}'s {render(vote)}"
     return None
 
 
@@ -127,13 +160,26 @@ def worth_of(peer: Peer) -> Vote:
     return Vote(peer.current_epoch, peer.last_zxid, peer.sid)
 
 
+@summary
+def leads(view: View, address: Address) -> bool:
+    peer = view.processes.get(address)
+    return isinstance(peer, Peer) and peer.state is State.LEADING
+
+
+@summary
+def leader_of(view: View, address: Address) -> Address | None:
+    """The leader of a server that has stopped looking."""
+    peer = view.processes.get(address)
+    return peer.leader if isinstance(peer, Peer) and peer.state in SETTLED else None
+
+
 def leaders(view: View) -> list[Address]:
-    return [address for address, peer in peers(view).items() if peer.state is State.LEADING]
+    return [address for address in view.cast.addresses if leads(view, address)]
 
 
 def followers(view: View, leader: Address) -> set[Address]:
     """The servers that have this leader, including the leader."""
-    return {address for address, peer in peers(view).items() if peer.state in SETTLED and peer.leader == leader}
+    return {address for address in view.cast.addresses if leader_of(view, address) == leader}
 
 
 def backers(peer: Peer, kept: Mapping[Address, Notification]) -> set[Address]:
