@@ -28,7 +28,15 @@ from consensus_lab.check.engine.depth_first import DepthFirst, Order, RandomWalk
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
 from consensus_lab.check.engine.search import INTERRUPT, Progress
-from consensus_lab.check.engine.select_engine import Engine, Searching, Tell, refuse_unless_there, run, run_to_its_end
+from consensus_lab.check.engine.select_engine import (
+    Engine,
+    Searching,
+    Tell,
+    refuse_unless_there,
+    run,
+    run_to_its_end,
+    usable_cores,
+)
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.state_view import Aspect, AspectNotKept, Sees
 from consensus_lab.check.engine.unbounded_fields import suspects
@@ -70,6 +78,7 @@ def explore(
     commute: Commute | None = None,
     sees: Sees | None = None,
     engine: Engine = "auto",
+    workers: int | None = 1,
 ) -> Exploration:
     """All runs of `cast` with at most this many faults of each kind, which may happen at any moment.
 
@@ -85,6 +94,7 @@ def explore(
     - `sees`: the fields of a process that the claims read, as a value, so that they are asked less often. The search
       learns by itself which processes, journals and decisions they read.
     - `engine`: "python", "numpy", or "auto": see `engine.select_engine`.
+    - `workers`: the most cores that a search with numpy uses; None: all. The verdict does not depend on it.
 
     Nothing is searched yet: ask `.always(...)`, `.sometimes(...)`, `.quiescent(...)` or `.eventually(...)`.
     Raises ValueError for a bound that makes no sense.
@@ -96,7 +106,7 @@ def explore(
     played = replace(cast, links=Links.FIFO if kind == "fifo" else Links.BAG)
     refuse_unless_there(engine)
     own_links, budget = played.links is cast.links, Budget(states, seconds, memory)
-    return Exploration(played, bound, budget, prune, commute, own_links, sees, engine)
+    return Exploration(played, bound, budget, prune, commute, own_links, sees, engine, workers=usable_cores(workers))
 
 
 @dataclass(frozen=True)
@@ -115,6 +125,7 @@ class Exploration:
     stages: tuple[Stage, ...] = ()
     order: Order | None = None  # None: breadth first
     reduction: Reduction | None = None
+    workers: int = 1
 
     def __post_init__(self) -> None:
         refuse_conflicts(self._settings)
@@ -286,7 +297,7 @@ class Exploration:
         if self.reduction:
             return self.reduction(space, judge, self.budget, tell)
         if self.order is None:
-            return run(self.engine, space, judge(), self.budget, tell, roots), ""
+            return run(self.engine, space, judge(), self.budget, tell, roots, self.workers), ""
         return run_to_its_end(self.order.search(space, judge(), self.budget, tell, roots)), ""
 
     def _space(self, counts_timeouts: bool, bound: Bound) -> Space:

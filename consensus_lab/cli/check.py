@@ -90,6 +90,7 @@ EVERY = 0.1  # seconds between two live lines
 @click.option(
     "--engine", type=click.Choice(ENGINES), default="auto", help="auto: numpy for large searches, if it is installed."
 )
+@click.option("--workers", type=click.IntRange(min=1), help="Most cores that a search with numpy uses (all).")
 @click.option(
     "--order", type=click.Choice(ORDERS), default="breadth", help="breadth finds the shortest counterexample."
 )

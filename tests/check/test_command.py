@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from consensus_lab.check.engine import numpy_search, select_engine
 from consensus_lab.check.engine.search import Progress
+from consensus_lab.check.engine.threads import Threads
 from consensus_lab.cli import check, main
 from consensus_lab.mutants.two_phase_commit import coordinators, participants
 from tests.conftest import REPO
@@ -137,6 +139,7 @@ def searched(folder: Path, seed: str) -> str:
         ([f"{PARTICIPANTS}:Prepared"], "Prepared cannot be run: it is not a Process"),
         (["two-phase-commit", "--crashes", "-1"], "-1 is not in the range"),
         (["two-phase-commit", "--order", "depth", "--steps", "3"], "--order depth does not go with --steps"),
+        (["two-phase-commit", "--workers", "0"], "0 is not in the range"),
         (["two-phase-commit", "--seed", "3"], "--seed needs --order walks"),
         (["two-phase-commit", "--order", "walks", "--engine", "numpy"], "numpy searches whole levels"),
         (["two-phase-commit", "--order", "depth", "--eventually", "decided"], "does not go with --order"),
@@ -217,3 +220,14 @@ def test_the_coverage_is_shown_on_request() -> None:
     assert re.search(r"^Coordinator +INIT +WAIT +COMMIT +ABORT +DONE$", shown.output, re.MULTILINE)
     assert re.search(r"^rules: +\d+ of 18 ran; never Participant.repeat_yes$", shown.output, re.MULTILINE)
     assert "Coordinator  " not in invoke("two-phase-commit", "--timeouts", "0").output
+
+
+@pytest.mark.parametrize(("arguments", "workers"), [([], 6), (["--workers", "2"], 2)])
+def test_a_search_may_use_all_cores_unless_it_is_given_fewer(
+    arguments: list[str], workers: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    used = []
+    monkeypatch.setattr(select_engine, "available_cores", lambda: 6)
+    monkeypatch.setattr(numpy_search, "Threads", lambda count: used.append(count) or Threads(count))
+    assert invoke("two-phase-commit", "--cast", "participants=1", "--engine", "numpy", *arguments).exit_code == 0
+    assert set(used) == {workers}

@@ -8,6 +8,8 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from consensus_lab.check.engine.threads import Threads
+
 Keys = NDArray[np.uint64]
 Rows = NDArray[np.intp]
 Numbers = NDArray[np.int32]
@@ -16,9 +18,12 @@ MIXING = np.uint64(0x9E3779B97F4A7C15)
 """Odd, so that multiplication maps different keys to different numbers, and spreads small keys (Knuth, vol. 3, section
 6.4).
 """
+SPREADING = np.uint64(0xBF58476D1CE4E5B9)
+"""Another such number, so that the table of a key says nothing about its place in it."""
 FULLEST = 0.6
-AT_ONCE = 1 << 20
-"""Keys that are moved to a larger table at a time, so that growing needs little extra memory."""
+SMALL_BITS = 22
+AT_ONCE = 1 << 17
+"""Places whose keys are moved to a larger table at a time, so that growing needs little extra memory."""
 UNKNOWN = -1
 
 
@@ -36,17 +41,22 @@ class KeyTable:
 
     def add(self, keys: Keys) -> Rows:
         """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
-        needed = (self.count + len(keys)) / FULLEST
-        if needed > len(self.keys):
-            self._grow(int(needed).bit_length())
+        self.make_room(self.count + len(keys))
         fresh = self._put(keys)
         self.count += len(fresh)
         return fresh
 
+    def make_room(self, count: int) -> None:
+        """Grow if this many keys do not fit. A small table grows more at a time, so keys are moved less often."""
+        if count > FULLEST * len(self.keys):
+            bits = int(count / FULLEST).bit_length()
+            self._grow(bits + (bits < SMALL_BITS))
+
     def places(self, keys: Keys) -> Rows:
         """The place of each key, or the free place where it would be inserted."""
         places = self._home(keys)
-        astray, further = self._astray(np.arange(len(keys)), places, keys), 1
+        there = self.keys.take(places)
+        astray, further = np.flatnonzero((there != keys) & (there != 0)), 1
         while len(astray):
             places[astray] = self._next(places[astray], further)
             astray, further = self._astray(astray, places, keys), further + 1
@@ -60,38 +70,38 @@ class KeyTable:
 
     def _astray(self, which: Rows, places: Rows, keys: Keys) -> Rows:
         """The indices in `which` whose place in the table is taken by another key."""
-        there = self.keys[places[which]]
-        astray: Rows = which[(there != keys[which]) & (there != 0)]
+        there = self.keys.take(places.take(which))
+        astray: Rows = which[(there != keys.take(which)) & (there != 0)]
         return astray
 
     def _put(self, keys: Keys) -> Rows:
         """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
         fresh = np.zeros(len(keys), np.bool_)
-        left, places, further = np.arange(len(keys)), self._home(keys), 1
-        while len(left):
-            there = self.keys[places]
+        left, places, further = None, self._home(keys), 1
+        while len(keys):
+            there = self.keys.take(places)
             free = np.flatnonzero(there == 0)
             if len(free):
-                fresh[left[free[self._take(places[free], keys[free])]]] = True
-                there[free] = self.keys[places[free]]
+                winners = self._take(places.take(free), free)
+                self.keys[places.take(free)] = there[free] = keys.take(winners)
+                fresh[winners if left is None else left.take(winners)] = True
             astray = np.flatnonzero(there != keys)
-            left, keys = left[astray], keys[astray]
-            places, further = self._next(places[astray], further), further + 1
+            left, keys = astray if left is None else left.take(astray), keys.take(astray)
+            places, further = self._next(places.take(astray), further), further + 1
         return np.flatnonzero(fresh)
 
-    def _take(self, places: Rows, keys: Keys) -> Rows:
-        """Several keys may want the same free place. Each writes its number there; the last writer wins the place."""
-        signs = np.arange(1, len(keys) + 1, dtype=np.uint64)
-        self.keys[places] = signs
-        first = np.flatnonzero(self.keys[places] == signs)
-        self.keys[places[first]] = keys[first]
-        return first
+    def _take(self, places: Rows, wanting: Rows) -> Rows:
+        """Several keys may want the same free place. Each writes its index there; the last writer wins the place."""
+        indices = self.keys.view(np.intp)
+        indices[places] = wanting
+        return indices.take(places)
 
     def _grow(self, bits: int) -> None:
-        known = self.keys[self.keys != 0]
+        old = self.keys
         self._make(bits)
-        for start in range(0, len(known), AT_ONCE):
-            self._put(known[start : start + AT_ONCE])
+        for start in range(0, len(old), AT_ONCE):
+            part = old[start : start + AT_ONCE]
+            self._put(part.take(np.flatnonzero(part != 0)))
 
 
 class KeyMap(KeyTable):
@@ -109,12 +119,39 @@ class KeyMap(KeyTable):
 
     def get(self, keys: Keys) -> Numbers:
         """The number of each key; UNKNOWN for a key without one."""
-        return self.values[self.places(keys)]
+        return self.values.take(self.places(keys))
 
     def set(self, keys: Keys, values: Numbers) -> None:
         """Set the numbers of new keys, which must be distinct."""
         self.add(keys)
         self.values[self.places(keys)] = values
+
+
+class SplitKeyTable:
+    """A set of keys in one table for each thread. A key always belongs to the same table, so no lock is needed."""
+
+    def __init__(self, threads: Threads) -> None:
+        self._threads = threads
+        self._tables = [KeyTable() for _ in range(threads.count)]
+
+    def add(self, keys: Keys) -> Rows:
+        """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
+        if len(self._tables) == 1:
+            return self._tables[0].add(keys)
+        owners, fresh = np.empty(len(keys), np.uint16), np.zeros(len(keys), np.bool_)
+        share = max(table.count for table in self._tables) + len(keys) // len(self._tables)  # all grow at the same time
+
+        def find_owners(part: slice) -> None:
+            owners[part] = (keys[part] * SPREADING >> np.uint64(32)) * np.uint64(len(self._tables)) >> np.uint64(32)
+
+        def add_own(number: int) -> None:
+            own = np.flatnonzero(owners == number)
+            self._tables[number].make_room(share)
+            fresh[own.take(self._tables[number].add(keys.take(own)))] = True
+
+        self._threads.in_slices(find_owners, len(keys))
+        self._threads.map(add_own, range(len(self._tables)), len(keys))
+        return np.flatnonzero(fresh)
 
 
 def paired(one: Numbers, other: Numbers) -> Keys:

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import count
+from operator import itemgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -15,6 +17,7 @@ from consensus_lab.check.engine.cached_moves import Move
 from consensus_lab.check.engine.fingerprints import fingerprint, plus
 from consensus_lab.check.engine.hash_tables import UNKNOWN, Keys, Numbers, Rows
 from consensus_lab.check.engine.numpy_states import NOTHING, Columns, GrowingArray, PartValues
+from consensus_lab.check.engine.threads import Threads
 
 
 class Effect(NamedTuple):
@@ -25,105 +28,144 @@ class Effect(NamedTuple):
     decided: tuple[int, ...] = ()  # added to the order of decisions
 
 
+class MoveLists:
+    """Lists of effects, end to end in one array. Each is the moves of a node that sees something, and has a number."""
+
+    def __init__(self) -> None:
+        self._counts, self._starts, self._lengths = GrowingArray(), GrowingArray(), GrowingArray()  # by list
+        self._effects = GrowingArray()
+
+    def __len__(self) -> int:
+        return self._counts.length
+
+    def extend(self, lists: Sequence[tuple[int, list[int]]]) -> None:
+        """Add lists: of each the number of moves, and the effects of those that have one."""
+        lengths = np.array([len(effects) for _, effects in lists], np.int32)
+        self._starts.extend(self._effects.length + np.cumsum(lengths) - lengths)
+        self._lengths.extend(lengths)
+        self._counts.extend([moves for moves, _ in lists])
+        self._effects.extend([effect for _, effects in lists for effect in effects])
+
+    def moves(self, lists: Numbers, rows: Rows) -> tuple[int, Rows, Numbers]:
+        """The number of moves in these lists, each of a row; and for each move with an effect, its row and effect."""
+        lengths = self._lengths.array.take(lists)
+        ends = np.cumsum(lengths)
+        which = np.repeat(np.arange(len(lists)), lengths)
+        places = np.arange(len(which)) + (self._starts.array.take(lists) - (ends - lengths)).take(which)
+        return int(self._counts.array.take(lists).sum()), rows.take(which), self._effects.array.take(places)
+
+
 class MoveTable:
-    """The moves of one node for everything that it may see. Views with the same moves share an entry."""
+    """The list of moves of one node for everything that it may see. Views with the same moves share a list."""
 
     def __init__(
-        self, parts: list[int], essence: Callable[[int], int], find: Callable[[int], tuple[int, list[int]]]
+        self,
+        lists: MoveLists,
+        parts: list[int],
+        essence: Callable[[int], int],
+        find: Callable[[int], tuple[int, list[int]]],
     ) -> None:
+        self._lists = lists
         self._parts = parts
         self._essence = essence  # the smallest part with the same moves
         self._find = find  # the number of moves, and their effects
-        self._entries = GrowingArray()  # by the number of the part
-        self._numbers: dict[int, int] = {}  # of entries, by essence
-        self._counts, self._starts, self._lengths = GrowingArray(), GrowingArray(), GrowingArray()  # by entry
-        self._effects = GrowingArray()
+        self._of_part = GrowingArray()  # the number of a list, by the number of the part
+        self._of_essence: dict[int, int] = {}
 
-    def out_of(self, numbers: Numbers) -> tuple[int, Rows, Numbers]:
-        """The number of moves out of these parts; and for each move with an effect its row and its effect."""
-        self._entries.extend([UNKNOWN] * (len(self._parts) - self._entries.length))
-        new = np.unique(numbers[self._entries.array[numbers] == UNKNOWN])
-        self._entries.array[new] = self._entries_of([self._parts[number] for number in new.tolist()])
-        entries = self._entries.array[numbers]
-        lengths = self._lengths.array[entries]
-        rows = np.repeat(np.arange(len(numbers)), lengths)
-        before = np.cumsum(lengths) - lengths
-        places = np.arange(len(rows)) + np.repeat(self._starts.array[entries] - before, lengths)
-        return int(self._counts.array[entries].sum()), rows, self._effects.array[places]
+    def lists_of(self, numbers: Numbers) -> Numbers:
+        """The numbers of the lists of these parts."""
+        self._of_part.extend(np.full(len(self._parts) - self._of_part.length, UNKNOWN))
+        lists: Numbers = self._of_part.array.take(numbers)
+        missing = np.flatnonzero(lists == UNKNOWN)
+        if len(missing):
+            new, back = np.unique(numbers[missing], return_inverse=True)
+            self._of_part.array[new] = found = np.array(self._found([self._parts[number] for number in new.tolist()]))
+            lists[missing] = found[back]
+        return lists
 
-    def _entries_of(self, parts: list[int]) -> list[int]:
-        """The entries of parts that are met for the first time."""
-        found, counts, lengths, effects = [], [], [], []
-        for part in parts:
-            essence = self._essence(part)
-            if essence not in self._numbers:
-                count, added = self._find(essence)
-                counts.append(count)
-                lengths.append(len(added))
-                effects += added
-                self._numbers[essence] = len(self._numbers)
-            found.append(self._numbers[essence])
-        self._starts.extend(self._effects.length + np.cumsum(lengths, dtype=np.int32) - lengths)
-        self._counts.extend(counts)
-        self._lengths.extend(lengths)
-        self._effects.extend(effects)
-        return found
+    def _found(self, parts: list[int]) -> list[int]:
+        """The numbers of the lists of parts that are met for the first time."""
+        essences = list(map(self._essence, parts))
+        new = [essence for essence in dict.fromkeys(essences) if essence not in self._of_essence]
+        self._of_essence.update(zip(new, count(len(self._lists))))
+        self._lists.extend(list(map(self._find, new)))
+        return [self._of_essence[essence] for essence in essences]
+
+
+class Moves(NamedTuple):
+    """The moves out of some rows."""
+
+    number: int  # those without an effect included
+    rows: Rows  # for each move with an effect: out of which row
+    effects: Numbers
+    fingerprints: Keys  # of the states that they lead to
 
 
 class MoveEffects:
     """All effects of moves in one search, and the rows and fingerprints that they lead to."""
 
-    def __init__(self, columns: Columns) -> None:
+    def __init__(self, columns: Columns, threads: Threads) -> None:
         self.columns = columns
         self.space = columns.space
-        self._unit = (
-            self.space.decision_order.field.unit if self.space.decision_order else 0
-        )  # of the order of decisions in a state
+        self._threads = threads
         self._all: list[Effect] = []
         self._numbers: dict[Effect, int] = {}
-        self._plain: list[dict[int, int]] = [
-            {} for _ in columns.nodes
-        ]  # by node and delta, for moves without decisions
-        self._fingerprints = GrowingArray(np.uint64)
-        self._additions = [GrowingArray() for _ in columns.all]  # what each effect adds to each column
+        self._plain: list[dict[int, int]] = [{} for _ in columns.nodes]  # of moves without decisions, by node and delta
+        self._added: list[list[int]] = []  # what each effect adds to each column
+        self._fingerprints = PartValues(self._all, lambda effect: fingerprint(effect.delta), np.uint64)
+        self._additions = [PartValues(self._added, itemgetter(place)) for place in range(len(columns.all))]
         histories = columns.all[-1].parts
-        self._had = PartValues(histories, lambda number: fingerprint(number * self._unit), np.uint64)
-        self._lacks = PartValues(histories, lambda number: fingerprint(-number * self._unit), np.uint64)
-        nodes = list(zip(range(len(columns.nodes)), columns.nodes, self.space.memos, strict=True))
-        self._menus = [MoveTable(column.parts, memo.essence, partial(self._find, node)) for node, column, memo in nodes]
-        self._late = [
-            MoveTable(column.parts, memo.essence, partial(self._find_late, node)) for node, column, memo in nodes
-        ]
+        unit = self.space.decision_order.field.unit if self.space.decision_order else 0
+        self._had = PartValues(histories, lambda number: fingerprint(number * unit), np.uint64)
+        self._lacks = PartValues(histories, lambda number: fingerprint(-number * unit), np.uint64)
+        self._lists = MoveLists()
+        self._menus, self._late = self._tables(self._find), self._tables(self._find_late)
 
-    def moves(self, columns: Sequence[Numbers]) -> tuple[int, Rows, Numbers]:
-        """The number of moves out of these rows; and for each move with an effect its row and its effect."""
-        found = [menu.out_of(numbers) for menu, numbers in zip(self._menus, columns, strict=False)]
+    def _tables(self, find: Callable[[int, int], tuple[int, list[int]]]) -> list[MoveTable]:
+        nodes = enumerate(zip(self.columns.nodes, self.space.memos, strict=True))
+        return [MoveTable(self._lists, seen.parts, memo.essence, partial(find, node)) for node, (seen, memo) in nodes]
+
+    def moves(self, columns: Sequence[Numbers], before: Keys) -> Moves:
+        """The moves out of these rows, which have these fingerprints: first all of one node, then of the next.
+
+        Rules run only in `lists_of`, in the calling thread, where a time limit or Ctrl-C can stop them.
+        """
+        found = [menu.lists_of(numbers) for menu, numbers in zip(self._menus, columns, strict=False)]
+        out_of = [np.arange(len(before))] * len(found)
         if self.space.bound.timers == "late":
             still = self._still(columns)
-            late = (menu.out_of(numbers[still]) for menu, numbers in zip(self._late, columns, strict=False))
-            found += [(count, still[rows], effects) for count, rows, effects in late]
-        counts, rows, effects = zip(*found, strict=True)
-        return sum(counts), np.concatenate(rows), np.concatenate(effects)
+            found += [menu.lists_of(numbers[still]) for menu, numbers in zip(self._late, columns, strict=False)]
+            out_of += [still] * len(self._late)
+        lists, rows, additions = np.concatenate(found), np.concatenate(out_of), self._fingerprints.all()
 
-    def fingerprints(self, before: Keys, histories: Numbers | None, rows: Rows, effects: Numbers) -> Keys:
-        """The fingerprints of the states after these effects.
+        def expand(part: slice) -> Moves:
+            number, sources, effects = self._lists.moves(lists[part], rows[part])
+            return Moves(number, sources, effects, plus(before.take(sources), additions.take(effects)))
 
-        `before`, `histories`: the fingerprints and decision orders of the rows.
-        """
-        after = plus(before[rows], self._fingerprints.array[effects])
-        if histories is not None:
-            decided = np.flatnonzero(self._additions[-1].array[effects])
-            earlier = histories[rows[decided]]
-            later = self.columns.all[-1].sums(earlier, self._additions[-1].array[effects[decided]])
-            after[decided] = plus(plus(after[decided], self._had.of(later)), self._lacks.of(earlier))
-        return after
+        numbers, *arrays = zip(*self._threads.in_slices(expand, len(lists)), strict=True)
+        moves = Moves(sum(numbers), *(np.concatenate(parts) if len(parts) > 1 else parts[0] for parts in arrays))
+        if self.space.decision_order:
+            self._add_decisions(moves, columns[-1])
+        return moves
+
+    def _add_decisions(self, moves: Moves, histories: Numbers) -> None:
+        """Correct the fingerprints after moves that change the order of decisions."""
+        additions = self._additions[-1].of(moves.effects)
+        decided = np.flatnonzero(additions)
+        earlier = histories[moves.rows[decided]]
+        later = self.columns.all[-1].sums(earlier, additions[decided])
+        change = plus(self._had.of(later), self._lacks.of(earlier))
+        moves.fingerprints[decided] = plus(moves.fingerprints[decided], change)
 
     def after(self, columns: Sequence[Numbers], rows: Rows, effects: Numbers) -> list[Numbers]:
-        """The rows after these effects."""
-        return [
-            column.after(numbers[rows], additions.array[effects])
-            for column, numbers, additions in zip(self.columns.all, columns, self._additions, strict=True)
-        ]
+        """The rows after these effects. Each column has its own tables, so threads do not get in each other's way."""
+
+        def column_after(place: int) -> Numbers:
+            return self.columns.all[place].after(columns[place].take(rows), self._additions[place].of(effects))
+
+        nodes = len(self.columns.nodes)
+        found = self._threads.map(column_after, range(nodes), nodes * len(rows))
+        return [*found, column_after(nodes)] if self.space.decision_order else found  # that calls the user's `commute`
 
     def move(self, number: int, state: int) -> Move:
         """A move out of this state that has this effect."""
@@ -143,9 +185,11 @@ class MoveEffects:
 
     def _find(self, node: int, seen: int) -> tuple[int, list[int]]:
         known = self._plain[node]
-        count, deltas, deciding = self.space.memos[node][seen]
-        effects = [known[delta] if delta in known else self._number(seen, Effect(node, delta)) for delta in deltas]
-        return count, effects + [self._number(seen, Effect(node, *decided)) for decided in deciding]
+        moves, deltas, deciding = self.space.memos[node][seen]
+        effects = [known.get(delta) or self._number(seen, Effect(node, delta)) for delta in deltas]
+        for decided in deciding:
+            effects.append(self._number(seen, Effect(node, *decided)))
+        return moves, effects
 
     def _find_late(self, node: int, seen: int) -> tuple[int, list[int]]:
         fired = self.space.memos[node].firing[seen]
@@ -156,14 +200,12 @@ class MoveEffects:
         number = self._numbers.setdefault(effect, len(self._all))
         if number == len(self._all):
             self._all.append(effect)
-            self._fingerprints.extend([fingerprint(effect.delta)])
-            for stretch, addition in zip(self._additions, self._added(seen, effect), strict=True):
-                stretch.extend([addition])
+            self._added.append(self._to_columns(seen, effect))
             if not effect.decided:
                 self._plain[effect.node][effect.delta] = number
         return number
 
-    def _added(self, seen: int, effect: Effect) -> list[int]:
+    def _to_columns(self, seen: int, effect: Effect) -> list[int]:
         """What an effect adds to each column.
 
         It is the same for everything that the node may see, because a move only takes away what its node sees. So no

@@ -3,11 +3,17 @@
 It finds what `search.Search` finds, with the same counts. A state is a row of numbers (see `numpy_states`), and is
 recognised by a fingerprint of 63 bits; only new states get a row. Two states can have the same fingerprint, and then
 the second one is missed. The verdict states the probability.
+
+With several workers, threads share the work on arrays (`threads`), and forked helpers share the claims
+(`helper_processes`). The search finds the same states in the same order as with one. Rules run in the calling thread
+only: each new local state needs a number that the whole search agrees on, and to send one to another process takes
+about as long as to work it out.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import closing
 from typing import NamedTuple
 
 import numpy as np
@@ -16,7 +22,7 @@ from numpy.typing import NDArray
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.fingerprints import fingerprint
-from consensus_lab.check.engine.hash_tables import Keys, KeyTable, Numbers, Rows
+from consensus_lab.check.engine.hash_tables import Keys, Numbers, Rows, SplitKeyTable
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.memory_usage import held
 from consensus_lab.check.engine.network_encoding import LimitReached
@@ -25,6 +31,7 @@ from consensus_lab.check.engine.numpy_moves import MoveEffects
 from consensus_lab.check.engine.numpy_states import Columns
 from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, next_chunk, raised, uncollected
 from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.threads import Threads
 from consensus_lab.sim import Choice
 
 CHUNK = 1 << 16
@@ -42,14 +49,10 @@ class Level(NamedTuple):
     parents: Links  # the row of the level before
     effects: Numbers  # of the move from there
 
-    def part(self, rows: Rows) -> Level:
+    def part(self, rows: Rows | slice) -> Level:
         """Some of the states."""
         columns = [column[rows] for column in self.columns]
         return Level(columns, self.fingerprints[rows], self.parents[rows], self.effects[rows])
-
-    def row(self, index: int) -> list[int]:
-        """One state."""
-        return [int(column[index]) for column in self.columns]
 
     @property
     def size(self) -> int:
@@ -68,6 +71,15 @@ def joined(levels: Sequence[Level]) -> Level:
     )
 
 
+def keep_freed_memory() -> None:
+    """Let the C library keep the memory of freed arrays for the next ones.
+
+    glibc gives large blocks back to the system at once, and each new array then causes a page fault for every 4 KB.
+    After it has seen a block of up to 32 MB being freed, it keeps all smaller ones (see M_MMAP_THRESHOLD in mallopt).
+    """
+    np.empty(30_000_000, np.uint8)
+
+
 class LevelSearch(LimitedSearch):
     """One search.
 
@@ -81,15 +93,17 @@ class LevelSearch(LimitedSearch):
         budget: Budget,
         tell: Callable[[Progress], None] | None = None,
         roots: Sequence[int] | None = None,
+        workers: int = 1,
     ) -> None:
         super().__init__(budget, tell)
         self.space = space
         self.judge = judge
         self.found: Found | None = None
         self.columns = Columns(space)
-        self.effects = MoveEffects(self.columns)
-        self.answers = ClaimAnswers(self.columns, judge)
-        self._seen = KeyTable()
+        self._threads = Threads(workers)
+        self.effects = MoveEffects(self.columns, self._threads)
+        self.answers = ClaimAnswers(self.columns, judge, self._threads)
+        self._seen = SplitKeyTable(self._threads)
         self._links: list[tuple[Links, Numbers]] = []  # of each level: parents and effects
         self._roots = list(roots or [space.initial])
         self._distinct = self._generated = len(self._roots)
@@ -116,7 +130,8 @@ class LevelSearch(LimitedSearch):
 
     def run(self) -> None:
         """Search level by level. The result is in `found` and `stopped`."""
-        with uncollected():
+        with uncollected(), closing(self._threads), closing(self.answers):
+            keep_freed_memory()
             try:
                 level = self._first()
                 over = self._is_settled(level)
@@ -142,12 +157,13 @@ class LevelSearch(LimitedSearch):
         rows = np.arange(level.size)
         if self.judge.prune:
             rows = rows[~self.answers.ask(level.columns, self.judge.prunes)]
+            level = level.part(rows)
         start = 0
         while start < len(rows):
             chunk, begun = rows[start : start + self._chunk], self.budget.clock()
+            part = level.part(slice(start, start + len(chunk)))
             start += len(chunk)
             self._unexpanded = len(rows) - start
-            part = level.part(chunk)
             try:
                 fresh = self._successors(part, chunk)
             except RuleRaised:
@@ -162,26 +178,27 @@ class LevelSearch(LimitedSearch):
 
     def _successors(self, level: Level, rows: Rows) -> Level:
         """The new states that these states lead to, without duplicates."""
-        count, out_of, effects = self.effects.moves(level.columns)
-        self._generated += count
-        histories = level.columns[-1] if self.space.decision_order else None
-        fingerprints = self.effects.fingerprints(level.fingerprints, histories, out_of, effects)
-        fresh = self._seen.add(fingerprints)
-        out_of, effects = out_of[fresh], effects[fresh]
+        moves = self.effects.moves(level.columns, level.fingerprints)
+        self._generated += moves.number
+        fresh = self._seen.add(moves.fingerprints)
+        out_of, effects = moves.rows.take(fresh), moves.effects.take(fresh)
         columns = self.effects.after(level.columns, out_of, effects)
-        return self._within_copies(Level(columns, fingerprints[fresh], rows[out_of].astype(np.uint32), effects))
+        return self._within_copies(Level(columns, moves.fingerprints[fresh], rows[out_of].astype(np.uint32), effects))
 
     def _within_copies(self, level: Level) -> Level:
         """Leave out the states with too many equal messages in flight."""
         if not self.space.network.guard:
             return level
-        within = np.delete(np.arange(level.size), self.columns.crowded(level.columns))
+        nodes = range(len(self.columns.nodes))
+        elements = len(nodes) * level.size
+        crowded = self._threads.map(lambda node: self.columns.crowded(node, level.columns[node]), nodes, elements)
+        within = np.flatnonzero(~np.any(crowded, 0))
         self._left_out += level.size - len(within)
-        return level.part(within)
+        return level if len(within) == level.size else level.part(within)
 
     def _is_settled(self, level: Level) -> bool:
-        for index in np.flatnonzero(self.answers.ask(level.columns, self.judge.settles)).tolist():
-            state = self.columns.state(level.row(index))
+        rows = np.flatnonzero(self.answers.ask(level.columns, self.judge.settles))
+        for index, state in zip(rows.tolist(), self.columns.states(level.columns, rows), strict=True):
             if self.judge.decides(state):
                 root, trail = self._trail_to(level, index, index, len(self._links))
                 self.found = Found(state, trail, root=root)
@@ -193,7 +210,7 @@ class LevelSearch(LimitedSearch):
 
         Find the first state from which one raises, which need not be the one that was asked first, and stop.
         """
-        states = (self.columns.state(level.row(index)) for index in range(level.size))
+        states = self.columns.states(level.columns, np.arange(level.size))
         index, state, broken = next(
             (index, state, broken) for index, state in enumerate(states) if (broken := raised(self.space, state))
         )

@@ -7,6 +7,7 @@ a view has a number, too, and the sum of a view and an addition is worked out on
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
+from operator import or_
 from typing import Any, Generic, TypeVar
 
 import numpy as np
@@ -16,6 +17,7 @@ from consensus_lab.check.engine.hash_tables import UNKNOWN, KeyMap, Numbers, Row
 from consensus_lab.check.engine.state_space import Space
 
 Part = TypeVar("Part", bound=Hashable)
+Thing = TypeVar("Thing")
 NOTHING = 0
 """The number of an addition that changes nothing."""
 
@@ -41,18 +43,22 @@ class GrowingArray:
         return self._room[: self.length]
 
 
-class PartValues(Generic[Part]):
+class PartValues(Generic[Thing]):
     """A value for each part, worked out when the part is first met."""
 
-    def __init__(self, parts: list[Part], find: Callable[[Part], int], kind: type[np.generic] = np.int32) -> None:
+    def __init__(self, parts: list[Thing], find: Callable[[Thing], int], kind: type[np.generic] = np.int32) -> None:
         self._parts = parts
         self._find = find
         self._found = GrowingArray(kind)
 
+    def all(self) -> NDArray[Any]:
+        """The values of all parts so far."""
+        self._found.extend([self._find(part) for part in self._parts[self._found.length :]])
+        return self._found.array
+
     def of(self, numbers: Numbers) -> NDArray[Any]:
         """The values of these parts."""
-        self._found.extend([self._find(part) for part in self._parts[self._found.length :]])
-        return self._found.array[numbers]
+        return self.all().take(numbers)
 
 
 class Column(Generic[Part]):
@@ -87,8 +93,8 @@ class Column(Generic[Part]):
 
     def after(self, numbers: Numbers, additions: Numbers) -> Numbers:
         """The parts after these additions. Changes the array itself."""
-        changed = np.flatnonzero(additions)
-        numbers[changed] = self.sums(numbers[changed], additions[changed])
+        changed = np.flatnonzero(additions != NOTHING)
+        numbers[changed] = self.sums(numbers.take(changed), additions.take(changed))
         return numbers
 
     def sums(self, numbers: Numbers, additions: Numbers) -> Numbers:
@@ -97,11 +103,11 @@ class Column(Generic[Part]):
         sums = self._sums.get(keys)
         missing = np.flatnonzero(sums == UNKNOWN)
         if len(missing):
-            rows = missing[np.unique(keys[missing], return_index=True)[1]]
-            pairs = zip(numbers[rows].tolist(), additions[rows].tolist(), strict=True)
+            new, first, back = np.unique(keys[missing], return_index=True, return_inverse=True)
+            pairs = zip(numbers[missing[first]].tolist(), additions[missing[first]].tolist(), strict=True)
             found = [self.number(self._plus(self.parts[part], self._additions[added])) for part, added in pairs]
-            self._sums.set(keys[rows], np.array(found, np.int32))
-            sums[missing] = self._sums.get(keys[missing])
+            self._sums.set(new, np.array(found, np.int32))
+            sums[missing] = np.array(found, np.int32)[back]
         return sums
 
 
@@ -114,7 +120,7 @@ class Columns:
         self.all: list[Column[int]] = list(self.nodes)
         if space.decision_order:
             self.all.append(Column(space.decision_order.after))
-        self._crowded = [PartValues(column.parts, self._is_crowded) for column in self.nodes]
+        self._crowded = [PartValues(column.parts, self._is_crowded, np.bool_) for column in self.nodes]
 
     def row(self, state: int) -> list[int]:
         """A state as a row of numbers."""
@@ -122,19 +128,20 @@ class Columns:
         history = self.space.decision_order
         return [*row, self.all[-1].number(history.field.read(state))] if history else row
 
-    def state(self, row: list[int]) -> int:
-        """The state of a row."""
-        state = 0
-        for column, number in zip(self.nodes, row, strict=False):
-            state |= column.parts[number]
-        history = self.space.decision_order
-        return state + self.all[-1].parts[row[-1]] * history.field.unit if history else state
+    def states(self, columns: Sequence[Numbers], rows: Rows, instead: Sequence[list[int]] = ()) -> list[int]:
+        """The states of these rows. `instead`: for each node, what to put together in place of its parts."""
+        states = [0] * len(rows)
+        for parts, numbers in zip(instead or [column.parts for column in self.nodes], columns, strict=False):
+            states = list(map(or_, states, map(parts.__getitem__, numbers[rows].tolist())))
+        if self.space.decision_order:
+            histories, unit = self.all[-1].parts, self.space.decision_order.field.unit
+            states = [state + histories[n] * unit for state, n in zip(states, columns[-1][rows].tolist(), strict=True)]
+        return states
 
-    def crowded(self, columns: Sequence[Numbers]) -> Rows:
-        """The rows with too many equal messages in flight."""
-        notes = zip(self._crowded, columns, strict=False)
-        return np.flatnonzero(sum(note.of(numbers) for note, numbers in notes))
+    def crowded(self, node: int, numbers: Numbers) -> NDArray[np.bool_]:
+        """For each of these parts of a node, whether it has too many equal messages in flight."""
+        return self._crowded[node].of(numbers)
 
     def _is_crowded(self, part: int) -> int:
         flight = self.space.network
-        return int(bool((part + flight.bias) & flight.guard))
+        return bool((part + flight.bias) & flight.guard)

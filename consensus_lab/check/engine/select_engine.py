@@ -7,8 +7,10 @@ long. For small spaces numpy is slower, so a search begins in plain Python.
 from __future__ import annotations
 
 import importlib.util
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Literal, Protocol, TypeVar, get_args
 
 from consensus_lab.check.engine.bounds import Budget
@@ -47,6 +49,18 @@ def refuse_unless_there(engine: str) -> None:
         raise ValueError("engine numpy needs numpy, which is not installed: pip install 'consensus-lab[fast]'")
 
 
+def available_cores() -> int:
+    """The number of cores on which this process may run."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+def usable_cores(wanted: int | None) -> int:
+    """This many cores, or all if there are fewer or no number is given. Raises ValueError for less than one."""
+    if wanted is not None and (isinstance(wanted, bool) or not isinstance(wanted, int) or wanted < 1):
+        raise ValueError(f"workers must be a whole number of at least 1, not {wanted!r}")
+    return min(wanted or available_cores(), available_cores())
+
+
 def has_numpy() -> bool:
     """Whether numpy is installed."""
     return importlib.util.find_spec("numpy") is not None
@@ -59,26 +73,31 @@ def run(
     budget: Budget,
     tell: Tell = None,
     roots: Sequence[int] | None = None,
+    workers: int = 1,
 ) -> Searching:
-    """Search from these states, or from the initial one. Returns the search when it has ended."""
+    """Search from these states, or from the initial one. Returns the search when it has ended.
+
+    `workers`: the cores that numpy's engine may use. The plain one uses one.
+    """
+    with_numpy = partial(_levels, space, judge, budget, tell, roots, workers)
     if engine == "numpy":
-        return run_to_its_end(_levels(space, judge, budget, tell, roots))
+        return run_to_its_end(with_numpy())
     hands_over = engine == "auto" and has_numpy() and (budget.states or LARGE + 1) > LARGE
     search = run_to_its_end(Search(space, judge, replace(budget, states=LARGE) if hands_over else budget, tell, roots))
     if hands_over and search.found is None and search.stopped == replace(budget, states=LARGE).spent(LARGE, 0):
-        larger = run_to_its_end(_levels(space, judge, budget, tell, roots))
+        larger = run_to_its_end(with_numpy())
         if larger.found or not larger.stopped or larger.progress.distinct >= search.progress.distinct:
             return larger
         search.stopped = larger.stopped  # the time was over before it came as far as the first search
     return search
 
 
-def _levels(space: Space, judge: ClaimEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None) -> Searching:
-    from consensus_lab.check.engine.numpy_search import (
-        LevelSearch,  # imports numpy, which the plain engine does without
-    )
+def _levels(
+    space: Space, judge: ClaimEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None, workers: int
+) -> Searching:
+    from consensus_lab.check.engine.numpy_search import LevelSearch  # the plain engine does without numpy
 
-    return LevelSearch(space, judge, budget, tell, roots)
+    return LevelSearch(space, judge, budget, tell, roots, workers)
 
 
 Ran = TypeVar("Ran", bound=Searching)
