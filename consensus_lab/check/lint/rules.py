@@ -7,12 +7,20 @@ effect.
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Callable, Iterator
 
 from consensus_lab.check.lint.finding import Finding, told
 from consensus_lab.check.lint.messages import wrong_messages
 from consensus_lab.check.lint.place import Place, named
-from consensus_lab.check.lint.source import Source, assignments, functions_of, local_names, without_annotations
+from consensus_lab.check.lint.source import (
+    FUNCTIONS,
+    Source,
+    assignments,
+    functions_of,
+    local_names,
+    without_annotations,
+)
 
 CLOCK = "Set a timer with ctx.set_timer(timer, low, high), and write a rule for it."
 DICE = "Give a timer a range with ctx.set_timer(timer, low, high): the simulator draws the moment at random."
@@ -109,34 +117,64 @@ def reads_now(place: Place) -> Iterator[Finding]:
 
 
 def changes_what_is_shared(place: Place) -> Iterator[Finding]:
-    """Changes to variables of the module, and to attributes of a class that are not fields."""
+    """Changes to variables of the module, to default values, and to attributes of a class that are not fields."""
     for function in functions_of(place.code):
         local = local_names(function)
+        aliases, defaults = _aliases(function), _defaults(function)
         for node in ast.walk(function):
             if isinstance(node, ast.Global):
                 yield place.found(node, f"changes a variable of the module: {', '.join(node.names)}", SHARED)
             for changed in changed_by(node):
-                name = named(changed)
-                own = name in place.source.variables and name not in local
+                name = aliases.get(_root(changed), _root(changed))
+                is_function = isinstance(place.source.defined.get(name), FUNCTIONS)
+                own = (name in place.source.variables or is_function) and name not in local
                 if own or (name := place.source.meaning(changed, local)) in place.source.shared:
                     yield place.found(node, f"changes a variable of the module: {name}", SHARED)
                 elif (attribute := _of_class(place, changed)) is not None:
                     yield place.found(node, f"changes an attribute of the class, not of the node: {attribute}", SHARED)
+                elif (name := _root(changed)) in defaults:
+                    yield place.found(node, f"changes a default value of a parameter: {name}", SHARED)
+
+
+def _stores(function: ast.AST) -> Counter[str]:
+    """How often the function assigns each name."""
+    names = (node for node in ast.walk(function) if isinstance(node, ast.Name))
+    return Counter(node.id for node in names if isinstance(node.ctx, ast.Store))
+
+
+def _aliases(function: ast.AST) -> dict[str, str]:
+    """``{"mine": "seen"}`` after ``mine = seen``, if the function assigns nothing else to that name."""
+    stores = _stores(function)
+    assigned = assignments([node for node in ast.walk(function) if isinstance(node, ast.stmt)])
+    return {name: named(value) for name, value in assigned if named(value) and stores[name] == 1}
+
+
+def _defaults(function: ast.FunctionDef | ast.AsyncFunctionDef) -> frozenset[str]:
+    """The parameters whose default is an object. Python makes it once, so all calls share it."""
+    given, stores = function.args, _stores(function)
+    last = zip(reversed([*given.posonlyargs, *given.args]), reversed(given.defaults), strict=False)
+    pairs = [*last, *zip(given.kwonlyargs, given.kw_defaults, strict=True)]
+    made = (name.arg for name, value in pairs if value is not None and not isinstance(value, ast.Constant))
+    return frozenset(name for name in made if not stores[name])
 
 
 def _of_class(place: Place, changed: ast.expr) -> str | None:
-    """``self.seen`` if it is an unannotated container of the class; or ``Class.seen`` and ``type(self).seen``."""
+    """``self.seen`` if it is a container of the class and no field; or ``Class.seen`` and ``type(self).seen``."""
     if not isinstance(changed, ast.Attribute):
         return None
     owner = changed.value
     if named(owner) == "self" and isinstance(place.code, ast.ClassDef):
-        plain = [node for node in place.code.body if isinstance(node, ast.Assign)]
+        plain = [node for node in place.code.body if isinstance(node, ast.Assign) or _is_class_variable(node)]
         shared = {name for name, value in assignments(list(plain)) if place.is_mutable(value)}
         return f"self.{changed.attr}" if changed.attr in shared else None
     typed = isinstance(owner, ast.Call) and named(owner.func) == "type"
     by_name = isinstance(place.source.defined.get(named(owner)), ast.ClassDef)
     classed = isinstance(owner, ast.Attribute) and owner.attr == "__class__"
     return ast.unparse(changed) if typed or by_name or classed else None
+
+
+def _is_class_variable(node: ast.stmt) -> bool:
+    return isinstance(node, ast.AnnAssign) and "ClassVar" in ast.unparse(node.annotation)
 
 
 def changed_by(node: ast.AST) -> Iterator[ast.expr]:

@@ -156,3 +156,43 @@ def test_messages_with_a_wrong_equality_are_found() -> None:
 def test_every_finding_has_a_remedy() -> None:
     (finding,) = lint_source(Source("mine.py", HEAD + rule("self.total = t.time()")))
     assert str(finding).startswith("mine.py:18: reads a clock: time.time\n    Set a timer")
+
+
+KEPT = {
+    "a default value": ("def late(calls=[]):\n    calls.append(1)", "changes a default value of a parameter: calls"),
+    "a default by keyword": ("def late(*, n={}):\n    n[1] = 2", "changes a default value of a parameter: n"),
+    "a counter as default": (
+        "import itertools\ndef late(calls=itertools.count()):\n    next(calls)",
+        "changes a default value of a parameter: calls",
+    ),
+    "an attribute of a function": ("def late():\n    late.calls += 1", "changes a variable of the module: late"),
+    "an attribute of an object": ("stats = Stats()\ndef late():\n    stats.n += 1", "a variable of the module: stats"),
+    "a part of a variable": ("def late():\n    limits['votes'].append(1)", "changes a variable of the module: limits"),
+    "another name": ("def late():\n    mine = seen\n    mine.append(1)", "changes a variable of the module: seen"),
+}
+
+
+@pytest.mark.parametrize("where", KEPT)
+def test_a_counter_outside_the_node_is_found_wherever_it_is_kept(where: str) -> None:
+    helper, what = KEPT[where]
+    (found,) = lint(f"{helper}\n{rule('late()')}")
+    assert found.endswith(what)
+
+
+@pytest.mark.parametrize(
+    "helper",
+    [
+        "def late(calls=[]):\n    return len(calls)",
+        "def late(calls=None):\n    calls = calls or []\n    calls.append(1)",
+        "def late(calls=[]):\n    calls = list(calls)\n    calls.append(1)",
+        "def late():\n    mine = seen\n    mine = list(mine)\n    mine.append(1)",
+        "def late(limits):\n    limits['votes'].append(1)",
+    ],
+)
+def test_a_default_or_a_variable_may_be_read_and_copied(helper: str) -> None:
+    assert lint(f"{helper}\n{rule('late()')}") == []
+
+
+def test_a_class_variable_is_shared_also_if_it_is_annotated() -> None:
+    text = rule("self.calls.append(1)").replace("total: int = 0", "calls: ClassVar[list[int]] = []")
+    assert lint(text) == ["self.calls.append(1) | changes an attribute of the class, not of the node: self.calls"]
