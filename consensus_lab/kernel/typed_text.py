@@ -17,7 +17,7 @@ UNSEEN = dict.fromkeys(map(ord, "\0\ufeff\u200b\u200e\u200f\u2060"), "")
 ARROWS = dict.fromkeys(map(ord, "→⟶➔➜⇒➝"), "->")
 PLAIN = {**WIDE, **BLANKS, **UNSEEN, **ARROWS, ord("、"): ","}
 QUOTES = str.maketrans("“”„‘’", '"""\'\'')
-LONG_ARROW = re.compile(r"[-–—−=]+>")
+LONG_ARROW = re.compile(r"[-–—−=]+[>》〉]")  # a Chinese input method writes 》 for the key >
 PIECES = re.compile(rf"({QUOTED})")
 REMARK = re.compile(rf"((?:{QUOTED}|[^#])*?)(?:(?<=\s)|^)#.*", re.DOTALL)
 PROSE_REMARK = re.compile(r"\s#(?=\s|$)")

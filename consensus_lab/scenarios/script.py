@@ -137,7 +137,7 @@ def _beats(numbered: Iterable[tuple[int, str]]) -> Iterator[Beat]:
 def _step_in(line: str) -> str:
     """A step in plain signs. Narration is not changed, because it may contain '#', as in transaction #1."""
     typed = line.strip()
-    if typed[:1] in (">", "＞"):
+    if typed[:1] in (">", "＞", "》"):
         return f">{typed[1:]}"
     text = plain(line)
     verb, blank, rest = text.partition(" ")

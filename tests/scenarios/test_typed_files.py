@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from consensus_lab.check.linearizability.notation import read as read_history
 from consensus_lab.cli import main
 from consensus_lab.scenarios.script import read_script
 
@@ -45,6 +46,8 @@ TYPED = {
     "an arrow without blanks": changed(" -> ", "→"),
     "a dash before the sign": changed("->", "–>"),
     "full-width signs": changed("title:", "title：", "participants=", "participants＝", "(T1)", "（T1）", "> ", "＞ "),
+    "the keys - and > in a Chinese input method": changed(" -> ", " -》 ", "> What", "》 What"),
+    "a long dash before that sign": changed("->", "——》"),
     "wide blanks": changed("sync p1", "sync\u3000p1", "drop p1", "drop\u00a0p1"),
     "remarks": changed(
         "sync p1", "sync p1  # now", "participants=2", "participants=2 # three nodes", "title", "# x\ntitle"
@@ -108,6 +111,12 @@ def test_a_history_as_people_type_it_is_judged(tmp_path: Path) -> None:
     file.write_text(HISTORY, encoding="utf-8")
     shown = invoke("linearizable", file)
     assert shown.exit_code == 0, shown.output
+
+
+@pytest.mark.parametrize("dots", [" .. ", "…", "……", "。。"])
+def test_the_dots_between_two_moments_may_be_typed_in_other_ways(dots: str) -> None:
+    clean = f"{HISTORY}carol 30..  write(2)\n"
+    assert read_history(clean.replace("..", dots)) == read_history(clean)
 
 
 def test_a_history_may_be_nothing_but_its_operations(tmp_path: Path) -> None:

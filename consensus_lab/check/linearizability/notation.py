@@ -31,8 +31,9 @@ VERSION = 1
 FORMAT = f"consensus-lab history {VERSION}"
 KEYS = ("model", "initial")
 TEXT = rf"(?:{QUOTED}|[^'\"#])*?"
+DOTS = r"\s?(?:\.\.|…+|。。)"  # also as word processors and Chinese input methods write them
 LINE = re.compile(
-    rf"(?P<client>\S+)\s+(?P<called>-?\d+)\.\.(?P<returned>-?\d*)\s+(?P<verb>\w+)\((?P<arguments>{TEXT})\)"
+    rf"(?P<client>\S+)\s+(?P<called>-?\d+){DOTS}(?P<returned>\s?-?\d+|)\s+(?P<verb>\w+)\((?P<arguments>{TEXT})\)"
     rf"(?:\s*->\s*(?P<answer>{TEXT}))?\s*(?:#.*)?"
 )
 EXPECTED = "expected 'CLIENT  CALLED..RETURNED  VERB(ARGUMENTS) -> ANSWER', such as 'c2 25..75 read() -> 100'"
