@@ -20,7 +20,7 @@ QUOTES = str.maketrans("“”„‘’", '"""\'\'')
 LONG_ARROW = re.compile(r"[-–—−=]+[>》〉]")  # a Chinese input method writes 》 for the key >
 PIECES = re.compile(rf"({QUOTED})")
 REMARK = re.compile(rf"((?:{QUOTED}|[^#])*?)(?:(?<=\s)|^)#.*", re.DOTALL)
-PROSE_REMARK = re.compile(r"\s#(?=\s|$)")
+PROSE_REMARK = re.compile(r"\s\s#(?=\s|$)|\s#(?=\s(?!\d)|$)")
 
 
 def plain(line: str) -> str:
@@ -43,7 +43,11 @@ def key_of(line: str) -> tuple[str, str] | None:
 
 
 def prose(text: str) -> str:
-    """A title without a remark at its end. ``server #2`` is no remark: there a blank follows the sign."""
+    """A title or a question without a remark at its end.
+
+    A remark has a blank on both sides of its sign, so ``server #2`` is none. Nor is ``server # 2``: a remark that
+    begins with a digit needs two blanks before the sign.
+    """
     return PROSE_REMARK.split(text.translate(BLANKS), maxsplit=1)[0].rstrip()
 
 

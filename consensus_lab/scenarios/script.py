@@ -39,6 +39,7 @@ from consensus_lab.sim.reading import USAGE, BadChoice
 
 HEADER = ("title", "protocol", "cast", "seed", "conditions", "invariants", "summary")
 PROSE = ("title", "summary")
+POLL_SIGNS = str.maketrans("｜＊", "|*")
 UNITS = {"ms": 0.001, "s": 1, "sec": 1, "second": 1, "seconds": 1, "min": 60, "minute": 60, "minutes": 60}
 RUN = re.compile(
     r"run(?: (?P<steps>[0-9]{1,9})(?: steps?)?"
@@ -141,6 +142,8 @@ def _step_in(line: str) -> str:
         return f">{typed[1:]}"
     text = plain(line)
     verb, blank, rest = text.partition(" ")
+    if verb.lower() == "ask":  # the audience reads it as it was typed
+        rest = " ".join(prose(typed).translate(POLL_SIGNS).split()[1:])
     return f"{verb.lower()}{blank}{rest}" if verb.lower() in BEATS else text
 
 

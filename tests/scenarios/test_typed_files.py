@@ -71,6 +71,25 @@ def test_nothing_is_cut_from_a_title_or_from_a_message() -> None:
     assert quoted.beats[1].text == "submit coordinator Begin('a  #1 → b')"
 
 
+@pytest.mark.parametrize(
+    ("typed", "read"),
+    [
+        ("ask Who waits? | *nobody | server #1 | server #2", "ask Who waits? | *nobody | server #1 | server #2"),
+        ("Ask  Who waits?\t| *p1 | p2  # easy", "ask Who waits? | *p1 | p2"),
+        ("ask　谁在等，为什么？｜＊p1｜p2、p3", "ask 谁在等，为什么？|*p1|p2、p3"),
+    ],
+)
+def test_a_question_keeps_its_words_and_signs(typed: str, read: str) -> None:
+    assert read_script(changed("sync p1", typed), "story.txt").beats[3].text == read
+
+
+@pytest.mark.parametrize(
+    ("typed", "title"), [("Server # 2 waits", "Server # 2 waits"), ("Wait # why", "Wait"), ("Wait  # 2 do", "Wait")]
+)
+def test_a_number_sign_in_a_title_is_told_from_a_remark(typed: str, title: str) -> None:
+    assert read_script(changed("The vote is lost", typed), "story.txt").title == title
+
+
 def invoke(*arguments: object) -> Result:
     return CliRunner().invoke(main, list(map(str, arguments)))
 
