@@ -17,7 +17,7 @@ from consensus_lab.kernel.cast import Cast, cast_words, protocol_reference
 from consensus_lab.kernel.effect import Append, CancelTimer, Decide, Effect, Force, Note, Send, SetTimer
 from consensus_lab.kernel.message import value
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.typed_text import QUOTED, key_of, newer, plain, version_in
+from consensus_lab.kernel.typed_text import QUOTED, key_of, newer, plain, plain_if_edited, version_in
 
 VERSION = 1
 FORMAT = f"consensus-lab trace {VERSION}"
@@ -146,6 +146,9 @@ class BadText(ValueError):
 STEP = re.compile(rf"(?P<time>\d+\.\d{{6}})  (?P<choice>\S(?:{QUOTED}|.)*?)(?:  \| (?P<outcome>.*))?$")
 TYPED_STEP = re.compile(rf"(?P<time>\d+(?:\.\d{{1,6}})?) (?P<choice>\S(?:{QUOTED}|.)*?)(?: \| ?(?P<outcome>.*))?$")
 """A step as people type it, after `typed_text.plain`."""
+NOTE = re.compile(r"(?:^|[:;] )note ")
+HEADER_REMARK = re.compile(r"\s\s+#.*")
+"""It needs two blanks, because a path in a header may contain the sign."""
 
 
 def read(text: str) -> Record:
@@ -182,7 +185,9 @@ def _read_step(number: int, line: str) -> Line:
         raise BadText(f"expected {expected}, got {cited(line)}", number)
     whole, _, fraction = found["time"].partition(".")
     now = int(whole) * MICROSECOND + int(fraction.ljust(6, "0"))
-    return Line(number, now, found["choice"], found["outcome"] or "")
+    outcome = found["outcome"] or ""
+    has_note = NOTE.search(outcome)  # a note is free text, with any sign
+    return Line(number, now, plain_if_edited(found["choice"]), outcome if has_note else plain_if_edited(outcome))
 
 
 def read_header(numbered: Iterable[tuple[int, str]]) -> Header:
@@ -194,6 +199,7 @@ def read_header(numbered: Iterable[tuple[int, str]]) -> Header:
         key, value = key_of(line) or ("", "")
         if key not in known:
             raise BadText(f"expected one of {', '.join(f'{k}:' for k in sorted(known))}, got {cited(line)}", number)
+        value = HEADER_REMARK.sub("", value)
         words[key] = _read_cast(value, number) if key == "cast" else value
     if not words.get("protocol"):
         raise BadText("the header does not say 'protocol: NAME'", number)

@@ -36,6 +36,14 @@ def plain(line: str) -> str:
     return "".join(pieces).strip()
 
 
+def plain_if_edited(text: str) -> str:
+    """Text that a program wrote and a person may have edited. It is changed only if it has a typed sign or a remark
+    outside its strings.
+    """
+    outside = PIECES.sub("''", text) if "'" in text or '"' in text else text
+    return text if plain(outside) == outside else plain(text)
+
+
 def key_of(line: str) -> tuple[str, str] | None:
     """``Title: x`` as ("title", "x"); None for a line that does not begin with a word and a colon."""
     found = re.match(r"\s*(\w+)\s*[:：]", line.translate(UNSEEN))

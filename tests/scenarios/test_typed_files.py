@@ -9,6 +9,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.check.linearizability.notation import read as read_history
 from consensus_lab.cli import main
+from consensus_lab.kernel.trace import read as read_trace
 from consensus_lab.scenarios.script import read_script
 
 CLEAN = """\
@@ -165,6 +166,32 @@ def test_a_trace_as_people_type_it_is_followed(tmp_path: Path) -> None:
         shown = invoke(command, file)
         assert shown.exit_code == 0, shown.output
         assert "3    1.000  sync p1" in shown.output
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("->", "→"),
+        ("(T1)", "（T1）"),
+        ("sync p1", "sync  p1"),
+        ("sync coordinator\n", "sync coordinator  # mine\n"),
+        ("| count_vote\n", "| count_vote # mine\n"),
+        ("protocol: two-phase-commit\n", "protocol: two-phase-commit  # mine\n"),
+    ],
+)
+def test_a_recorded_trace_that_was_edited_is_the_recorded_one(tmp_path: Path, old: str, new: str) -> None:
+    file = tmp_path / "a.trace"
+    invoke("run", "two-phase-commit/commits", "-q", "--trace", file)
+    text = file.read_text("utf-8")
+    assert old in text
+    recorded, edited = read_trace(text), read_trace(text.replace(old, new))
+    assert (edited.header, edited.lines) == (recorded.header, recorded.lines)
+
+
+def test_a_trace_keeps_the_signs_in_its_strings_and_notes() -> None:
+    choice, outcome = "submit c1 Say('“a”  # →')", "say: note round #1 → done"
+    (line,) = read_trace(f"consensus-lab trace 1\nprotocol: ping\n\n0.001000  {choice}  | {outcome}\n").lines
+    assert (line.choice, line.outcome) == (choice, outcome)
 
 
 @pytest.mark.parametrize(("kind", "command"), [("trace", "replay"), ("trace", "run"), ("history", "linearizable")])
