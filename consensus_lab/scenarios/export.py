@@ -10,6 +10,7 @@ from typing import Any
 from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND, BadText, Header, Line, Record
+from consensus_lab.kernel.typed_text import newer
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
 from consensus_lab.sim import World, WorldStep
@@ -53,6 +54,8 @@ def read_export(text: str) -> Record:
     """The inverse, as far as a replay needs it. Raises BadText."""
     try:
         whole = json.loads(text)
+        if whole.get("version", VERSION) > VERSION:
+            raise BadText(newer("trace", whole["version"], VERSION))
         frames = whole["frames"]
         lines = [
             Line(number, round(frame["time"] * MICROSECOND), frame["choice"], frame["outcome"])
@@ -61,6 +64,8 @@ def read_export(text: str) -> Record:
         captions = {index: list(frame["captions"]) for index, frame in enumerate(frames) if frame["captions"]}
         captions |= {len(frames): whole["closing"]} if whole["closing"] else {}
         header = Header(whole["protocol"], tuple(whole["cast"].items()), whole["scenario"])
+    except BadText:
+        raise
     except (ValueError, KeyError, TypeError, AttributeError):
         raise BadText("it is not the JSON of a trace, as 'consensus-lab run --json' writes it") from None
     return Record(header, tuple(lines), captions)

@@ -205,6 +205,14 @@ def test_a_file_of_a_newer_version_is_refused_and_not_changed(tmp_path: Path, ki
     assert file.read_text("utf-8") == text
 
 
+def test_the_json_of_a_newer_trace_is_refused(tmp_path: Path) -> None:
+    file = tmp_path / "a.json"
+    file.write_text('{"format": "consensus-lab-trace", "version": 2, "steps": []}', encoding="utf-8")
+    shown = invoke("replay", file)
+    assert shown.exit_code == 2
+    assert "this trace has format 2, of a newer consensus-lab" in shown.output
+
+
 def test_a_fault_script_as_people_type_it_is_run(tmp_path: Path) -> None:
     file = tmp_path / "Faults.TXT"
     file.write_text("Title： Mine\nAsk  the leader   # once\nWait 5s\n", encoding="utf-8")
