@@ -6,8 +6,9 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import example
+from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import OutputFile
+from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.kits import github_repository, gradescope_zip
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
@@ -42,6 +43,11 @@ def gradescope(lesson: str, file: Path, tests: Path | None) -> None:
     Choose Ubuntu 24.04 as its base image. Students hand in their exercise.py.
     """
     found = find_lesson(lesson)
+    if tests is not None:
+        try:
+            try_tests(found, tests)  # a mistake in them would cost every student all points
+        except GraderFailed as error:
+            fail(str(error), 3)
     with writing(file):
         file.write_bytes(gradescope_zip(found, tests))
     click.echo(f"{file} grades {found.name}. Upload it to Gradescope, and choose Ubuntu 24.04 as its base image.")

@@ -26,6 +26,8 @@ class Events:
 
     collected: list[dict[str, Any]] = field(default_factory=list)
     coverage: list[str] = field(default_factory=list)
+    files: list[str] | None = None  # the files that have tests; None if pytest did not get that far
+    unloaded: dict[str, str] = field(default_factory=dict)  # by file: the line and the error that ended its import
     interrupted: str | None = None  # the test that had begun when the last log ended
     ended: dict[str, Ending | dict[str, dict[str, Any]]] = field(default_factory=dict)  # by test; its phases by name
 
@@ -36,6 +38,10 @@ class Events:
         for event in _whole_lines(log):
             if "collected" in event:
                 self.collected = self.collected or event["collected"]
+            elif "files" in event:
+                self.files = event["files"]
+            elif "unloaded" in event:
+                self.unloaded[event["unloaded"]] = event["why"]
             elif "coverage" in event:
                 self.coverage = event["coverage"]
             elif "started" in event:

@@ -8,6 +8,7 @@ it is not a sandbox: a submission can forge its log.
 from __future__ import annotations
 
 import importlib.util
+import re
 import shutil
 import sys
 import tempfile
@@ -17,13 +18,17 @@ from pathlib import Path
 
 from consensus_lab.grading.borrowed import borrowed
 from consensus_lab.grading.child_process import ChildProcesses
+from consensus_lab.grading.events import Events
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput, read_text
 
 PLUGIN = "consensus_lab.grading.pytest_plugin"
 PATIENCE = 300.0  # seconds of processor time for a whole lesson; each test has a limit of its own
 MEMORY = 2_000.0  # megabytes that the tests may hold
+NO_NAME = re.compile(r"\W")  # signs that the name of a module cannot have
 
 
 class GraderFailed(RuntimeError):
@@ -65,7 +70,7 @@ def grade(
 ) -> Report:
     """Run the lesson's tests on this workbook's file. See `Options`.
 
-    Raises GraderFailed if they could not be run at all.
+    Raises GraderFailed if they could not be run at all, and BadInput for a mistake in the file `tests`.
     """
     options = Options(patience, memory, briefly, coverage, only, tests, own)
     if importlib.util.find_spec("pytest") is None:
@@ -76,6 +81,8 @@ def grade(
         files = put_tests(book, desk, tests)[own:]
         children = ChildProcesses(desk, book.exercise, lambda log: command(book, desk, log, files, options))
         events = children.run()
+    if tests is not None:
+        refuse_mistakes(tests, files[-1].name, events)
     if not events.collected:
         raise GraderFailed(
             tr(
@@ -96,8 +103,24 @@ def put_tests(book: Workbook, desk: Path, more: Path | None) -> list[Path]:
     (desk / "pytest.ini").write_text("[pytest]\naddopts = --strict-markers\n", encoding="utf-8")
     files = [Path(shutil.copyfile(book.lesson.folder / "test_exercise.py", desk / "test_exercise.py"))]
     if more is not None:
-        files.append(Path(shutil.copyfile(more, desk / f"test_more_{more.name}")))
+        files.append(desk / f"test_more_{NO_NAME.sub('_', more.stem)}.py")
+        files[-1].write_text(read_text(more, errors="replace"), encoding="utf-8")
     return files
+
+
+def refuse_mistakes(tests: Path, copy: str, events: Events) -> None:
+    """Raise BadInput if this file of tests, which pytest knows by the name `copy`, does not load or has no test."""
+    if copy in events.unloaded:
+        raise BadInput(f"{tests}{events.unloaded[copy]}")
+    if events.files is not None and copy not in events.files:
+        raise BadInput(f"{tests} has no test: the name of a test begins with test_, and that of its class with Test")
+
+
+def try_tests(lesson: Lesson, tests: Path) -> None:
+    """Run a file of tests on the exercises as they are shipped. Raises like `grade`."""
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-") as folder:
+        shipped = Path(shutil.copyfile(lesson.folder / "exercise.py", Path(folder) / "exercise.py"))
+        grade(Workbook(lesson, shipped), tests=tests, own=True, briefly=True)
 
 
 def command(book: Workbook, desk: Path, log: Path, files: list[Path], options: Options) -> list[str]:

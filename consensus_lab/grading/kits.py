@@ -19,7 +19,7 @@ from pathlib import Path
 
 from consensus_lab import __version__
 from consensus_lab.grading.lessons import EQUIVALENT, PACKAGE, SOLUTIONS, WRONG, Lesson, lessons
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, read_text
 
 EXTRA = re.compile(r";.*\bextra\b")
 SETUP = """\
@@ -81,7 +81,7 @@ def gradescope_zip(lesson: Lesson, hidden: Path | None = None) -> bytes:
         _add(kit, "run_autograder", RUN.format(lesson=lesson.name), executable=True)
         _add(kit, "requirements.txt", "\n".join(requirements()) + "\n")
         if hidden is not None:
-            _add(kit, "hidden_tests.py", hidden.read_text(encoding="utf-8"))
+            _add(kit, "hidden_tests.py", read_text(hidden, errors="replace"))
         for name, path in (*package_files(), *lesson_files(lesson)):
             kit.write(path, name)
     return whole.getvalue()

@@ -63,7 +63,7 @@ def grade_own_tests(
 def tested(lesson: Lesson, tests: Path) -> Iterator[Exercise]:
     """The exercises that a file of tests has classes for. Raises BadInput if it is not valid Python."""
     try:
-        tree = ast.parse(read_text(tests))
+        tree = ast.parse(read_text(tests, errors="replace"))
     except (SyntaxError, ValueError) as error:
         line = f", line {error.lineno}" if isinstance(error, SyntaxError) else ""
         raise BadInput(f"{tests}{line}: this is not valid Python") from None

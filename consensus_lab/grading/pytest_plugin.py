@@ -30,7 +30,7 @@ from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit, time_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.scenarios.user_modules import line_of, load_module
 from consensus_lab.sim.coverage import Coverage, watcher
 from consensus_lab.sim.trace_files import Filing, filing
 
@@ -173,8 +173,18 @@ class Ledger:
             with open(self.log, "a", encoding="utf-8") as log:
                 log.write(json.dumps(event) + "\n")
 
+    def pytest_exception_interact(self, node: pytest.Item | pytest.Collector, call: pytest.CallInfo[Any]) -> None:
+        """Log why a file of tests cannot be loaded. No code of the submission has run yet."""
+        if call.when == "collect" and call.excinfo is not None:
+            error = call.excinfo.value
+            if isinstance(error, pytest.Collector.CollectError):
+                error = error.__cause__ or error
+            what = error.msg if isinstance(error, SyntaxError) else str(error).partition("\n")[0]
+            self.write(unloaded=node.path.name, why=f"{line_of(error, node.path)}: {type(error).__name__}: {what}")
+
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """Select the tests of the wanted exercise that an earlier process has not run yet."""
+        self.write(files=sorted({item.path.name for item in items}))
         only, done = config.getoption("lab_only", None), config.getoption("lab_done", None)
         items[:] = [item for item in items if is_available(item)]
         if only:
