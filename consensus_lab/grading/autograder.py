@@ -14,13 +14,14 @@ from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import gradescope
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, python_name
 
 
 def submission_in(folder: Path) -> Path:
     """The file to grade: exercise.py, or the only Python file. Raises BadInput if that is not clear."""
-    files = sorted(path for path in folder.rglob("*.py") if not path.name.startswith(("test_", "conftest")))
-    named = [path for path in files if path.name == "exercise.py"] or files
+    python = (path for path in folder.rglob("*") if python_name(path))
+    files = sorted(path for path in python if not path.name.startswith(("test_", "conftest")))
+    named = [path for path in files if python_name(path).lower() == "exercise"] or files
     if len(named) == 1:
         return named[0]
     there = ", ".join(str(path.relative_to(folder)) for path in named) or "no Python file"

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded
 
 FORMAT, VERSION = "consensus-lab-pack", 1
 ANSWERS, ABOUT = "exercise.py", "pack.json"
@@ -59,4 +59,4 @@ def read_pack(path: Path) -> Pack:
 def _text(files: zipfile.ZipFile, name: str, path: Path) -> str:
     if files.getinfo(name).file_size > MOST_CHARACTERS:
         raise BadInput(f"cannot read {path}: its {name} has more than {MOST_CHARACTERS:,} characters")
-    return files.read(name).decode("utf-8", errors="replace")
+    return decoded(files.read(name), errors="replace")

@@ -59,6 +59,12 @@ def python_source(data: bytes) -> bytes:
     return decoded(data, "replace").encode() if is_foreign else data
 
 
+def python_name(path: Path) -> str:
+    """``ada`` for ada.py, also as Windows may save it: ada.PY or ada.py.txt. Empty for other and for hidden files."""
+    found = re.fullmatch(r"([^.].*)\.py(?:\.txt)?", path.name, re.IGNORECASE)
+    return found[1] if found else ""
+
+
 def whole_number(what: str, text: str) -> int:
     """Read a whole number, in the digits 0 to 9. Raises BadInput, naming `what` it was to be."""
     if not re.fullmatch(r"[0-9]+", text):

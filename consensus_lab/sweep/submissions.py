@@ -8,10 +8,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from consensus_lab.grading.packs import read_pack
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
 from consensus_lab.sweep.tally import Row
 
-EXERCISE, PACKED = "exercise.py", ".zip"
+EXERCISE, PACKED = "exercise", ".zip"
 
 
 def submissions(paths: Iterable[Path]) -> list[Row]:
@@ -30,27 +30,52 @@ def submissions(paths: Iterable[Path]) -> list[Row]:
 
 
 def _files(path: Path) -> Iterator[tuple[str, Path]]:
-    if path.is_file() and path.suffix == PACKED:
-        yield read_pack(path).student, path
-        return
     if path.is_file():
-        yield (path.parent.name if path.name == EXERCISE else path.stem), path
+        yield _student(path), path
         return
     if not path.is_dir():
         raise BadInput(f"there is no file or folder {path}")
-    for entry in sorted(path.iterdir()):
+    for entry in _entries(path):
         if entry.is_dir():
-            files = sorted(entry.glob("*.py"))
-            named = [file for file in files if file.name == EXERCISE] or files
-            yield from ((entry.name, file) for file in named)
-        elif entry.suffix == PACKED:
-            yield from _files(entry)
-        elif entry.suffix == ".py":
-            yield (path.name if entry.name == EXERCISE else entry.stem), entry
+            yield from ((_student(file) if _is_pack(file) else entry.name, file) for file in _answers_in(entry))
+        elif _is_pack(entry) or python_name(entry):
+            yield _student(entry), entry
+
+
+def _answers_in(folder: Path) -> list[Path]:
+    """The answers in one student's folder: exercise.py, else any Python file, else the lesson's folder or a pack."""
+    entries = _entries(folder)
+    python = [file for file in entries if python_name(file)]
+    deeper = (file for entry in entries if entry.is_dir() for file in _entries(entry))
+    return (
+        list(filter(_is_exercise, python))
+        or python
+        or list(filter(_is_exercise, deeper))
+        or list(filter(_is_pack, entries))
+    )
+
+
+def _entries(folder: Path) -> list[Path]:
+    """The files and folders in a folder, without the hidden ones."""
+    return sorted(folder.glob("[!.]*"))
+
+
+def _student(file: Path) -> str:
+    if _is_pack(file):
+        return read_pack(file).student
+    return file.parent.name if _is_exercise(file) else python_name(file) or file.stem
+
+
+def _is_exercise(file: Path) -> bool:
+    return python_name(file).lower() == EXERCISE
+
+
+def _is_pack(file: Path) -> bool:
+    return file.suffix.lower() == PACKED
 
 
 def _submission(student: str, file: Path) -> Row:
-    if file.suffix == PACKED:
+    if _is_pack(file):
         packed = read_pack(file)
         return {"student": student, "file": str(file), "text": packed.text, "timestamp": packed.packed}
     try:

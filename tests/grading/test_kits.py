@@ -14,6 +14,7 @@ import yaml
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.grading.autograder import submission_in
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson
 
 LESSON = find_lesson("05")
@@ -127,3 +128,10 @@ def test_a_folder_with_files_in_it_is_left_alone(tmp_path: Path):
     refused = CliRunner().invoke(main, ["kit", "github", "05", str(tmp_path)])
     assert refused.exit_code == 2
     assert "is not empty; choose a new folder" in refused.stderr
+
+
+@pytest.mark.parametrize("name", ["Exercise.PY", "exercise.py.txt"])
+def test_the_autograder_finds_the_answers_however_they_were_saved(tmp_path: Path, name: str) -> None:
+    for each in (name, "notes.py", "notes.txt"):
+        (tmp_path / each).touch()
+    assert submission_in(tmp_path) == tmp_path / name

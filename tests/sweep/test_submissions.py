@@ -9,6 +9,8 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.packs import pack
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.report import NBGRADER
 from consensus_lab.sweep.submissions import submissions
@@ -121,3 +123,18 @@ def test_a_pack_is_graded_under_the_name_in_it(tmp_path: Path, monkeypatch: pyte
     (tmp_path / "other.zip").write_text("no zip at all")
     with pytest.raises(BadInput, match=r"other\.zip is no pack: 'consensus-lab learn pack' makes one"):
         submissions([tmp_path])
+
+
+def test_nobody_is_left_out_for_the_way_in_which_the_file_was_handed_in(tmp_path: Path) -> None:
+    for name in ("ada.PY", "bob.py.txt", "cem/Exercise.PY", "cem/notes.py", "dan/01_two_phase_commit/exercise.py"):
+        hand_in(tmp_path / "class" / name)
+    for name in ("._ada.py", "notes.txt", ".git/hook.py"):
+        hand_in(tmp_path / "class" / name)
+    book = Workbook(find_lesson("two-phase-commit"), hand_in(tmp_path / "exercise.py"))
+    (tmp_path / "class" / "Eve_17_assignsubmission").mkdir()
+    (tmp_path / "class" / "Eve_17_assignsubmission" / "eve.zip").write_bytes(pack(book, "eve"))
+    book.exercise.write_text(BLANK, "utf-16")
+    (tmp_path / "class" / "fay.ZIP").write_bytes(pack(book, "fay"))
+    found = submissions([tmp_path / "class"])
+    assert [row["student"] for row in found] == ["ada", "bob", "cem", "dan", "eve", "fay"]
+    assert {row["text"] for row in found} == {BLANK}
