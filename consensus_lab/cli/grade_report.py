@@ -100,13 +100,14 @@ def printed_lines(results: tuple[Result, ...]) -> Iterator[str]:
 
 
 def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
-    """A failure: its first line, the difference from the library, and the command that shows it."""
+    """A failure: its first line, what the rule printed, the difference from the library, and the command to see it."""
     yield f"      {result.number} {result.name}"
     headline, *details = result.message.splitlines() or [""]
     yield click.style(f"        {headline}", bold=True)
     if not at_length:
         differing = len(told_in(result.message)) and LINES
-        details = details[-1 - differing :]
+        printing = (at for at, line in enumerate(details) if line.strip() == tr("It printed:"))
+        details = details[next(printing, -1 - differing) :]
     yield from (f"        {line}" for line in details)
 
 

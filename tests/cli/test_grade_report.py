@@ -1,0 +1,19 @@
+"""The lines that `grade` prints for an exercise."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+
+SHIPPED = (find_lesson("ping").folder / "exercise.py").read_text("utf-8")
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_what_a_rule_prints_is_shown_also_if_an_earlier_exercise_fails(tmp_path: Path, language: str) -> None:
+    before, _, _ = SHIPPED.rpartition("raise NotImplementedError")
+    (tmp_path / "exercise.py").write_text(f"{before}print('I was', 'here')\n", "utf-8")
+    command = [sys.executable, "-m", "consensus_lab", "--lang", language, "grade", tmp_path / "exercise.py"]
+    assert b"I was here" in subprocess.run(command, capture_output=True, check=False).stdout
