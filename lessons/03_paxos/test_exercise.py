@@ -11,6 +11,7 @@ from consensus_lab.grading.exercise_checks import crash_at_every_point, script, 
 from consensus_lab.grading.prediction_stories import PAXOS_QUESTIONS
 from consensus_lab.grading.schedule_games import PAXOS
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.vote_stories import ONE_VOTE_FOR_THE_FIRST, TWO_OLD_VOTES_AND_A_NEW_ONE
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.sim.conditions import ROUGH
 
@@ -34,18 +35,6 @@ LATE_RED = """
     resume p2
     run until p2.state = PROPOSING  # a majority has promised the higher ballot to p2
     pause p2
-"""
-ONE_VOTE_FOR_THE_FIRST = """
-    pause p2
-    submit p1 Propose
-    run until p1.state = PROPOSING
-    deliver p1 -> a1 Accept         # a1 votes in ballot 1.p1
-    drop p1 -> a2 Accept
-    drop p1 -> a3 Accept
-    crash p1
-    run for 0.1 s
-    pause a1
-    resume p2
 """
 TO_FORESEE = {
     "a proposal too late": LATE_RED + "deliver p1 -> a2 Accept",
@@ -248,6 +237,10 @@ class TestListeningProposer:
             expect p1.chosen = {values[1]}
         """
         script(cast(values=values, proposer=exercise.ListeningProposer), story)
+
+    @points(1, rubric="safety")
+    def test_one_vote_in_a_higher_ballot_counts_more_than_two_in_a_lower_one(self, exercise):
+        script(cast(acceptors=5, proposer=exercise.ListeningProposer), TWO_OLD_VOTES_AND_A_NEW_ONE)
 
     @points(1, rubric="safety")
     def test_with_random_faults(self, exercise):

@@ -35,3 +35,11 @@ class ExpectsAVoteInThePromisedBallotOnly(ForeseeingAcceptor):
         if isinstance(request, Prepare):
             return Promise(request.ballot, self.accepted) if request.ballot > self.promised else None
         return Accepted(request.ballot, request.value) if request.ballot == self.promised else None
+
+
+class TakesTheMostFrequentValue(ListeningProposer):
+    """it takes the value for which most votes are reported"""
+
+    def choose_value(self, told: list[Accept]) -> Any:
+        values = [vote.value for vote in told]
+        return max(told, key=lambda vote: (values.count(vote.value), vote.ballot)).value if told else self.value

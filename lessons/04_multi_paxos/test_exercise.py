@@ -19,6 +19,12 @@ from consensus_lab.grading.prediction_stories import (
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.schedule_games import multi_paxos_games
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.vote_stories import (
+    A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,
+    A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT,
+    RED_IN_S3_AND_BLUE_CHOSEN,
+    THE_NEXT_LEADER_HEARS_OF_BOTH,
+)
 from consensus_lab.protocols.multi_paxos import cast
 from consensus_lab.sim.conditions import STORMY
 
@@ -26,37 +32,6 @@ points = pytest.mark.points
 
 STORM = {"seeds": 6, "conditions": STORMY, "steps": 250}
 
-RED_IN_S3_AND_BLUE_CHOSEN = f"""
-    {RED_IS_PROPOSED}
-    deliver s1 -> s3 Accept             # s3 votes for red in ballot 1
-    drop s1 -> s2 Accept
-    sync s3
-    crash s1
-    drop s3 -> s1 Accepted
-    pause s3
-    recover s1
-    fire s2 LeaderSilent
-    sync s2
-    deliver s2 -> s2 Promise
-    deliver s2 -> s1 Prepare
-    sync s1
-    deliver s1 -> s2 Promise            # s2 leads, and nobody has reported a vote
-    submit c2 Call(Put(key=x, value=blue))
-    sync c2
-    deliver c2 -> s1 Request
-    deliver s1 -> c2 Redirect
-    deliver c2 -> s2 Request
-    deliver s2 -> s1 Accept
-    sync s1
-    sync s2
-    deliver s2 -> s2 Accepted
-    deliver s1 -> s2 Accepted           # s1 and s2 have voted for blue in ballot 2: it is chosen in slot 1
-    crash s2
-    resume s3
-    fire s3 LeaderSilent
-    sync s3
-    drop s3 -> s2 Prepare
-"""
 RED_FIRST = """
     deliver s3 -> s3 Promise            # s3 first hears of red from itself ...
     deliver s3 -> s1 Prepare            # ... and then of blue
@@ -119,6 +94,15 @@ class TestRecoveringLeader:
         script(cast(wishes=(), server=exercise.RecoveringLeader), story)
 
     @points(1, rubric="safety")
+    def test_one_vote_in_a_higher_ballot_counts_more_than_two_in_a_lower_one(self, exercise):
+        script(cast(5, wishes=(), server=exercise.RecoveringLeader), THE_NEXT_LEADER_HEARS_OF_BOTH)
+
+    @points(1, rubric="safety")
+    def test_a_vote_for_a_no_op_counts_like_any_other(self, exercise):
+        """A vote for a no-op counts like any other"""
+        script(cast(clients=3, wishes=(), server=exercise.RecoveringLeader), A_NO_OP_IS_CHOSEN_OVER_A_COMMAND)
+
+    @points(1, rubric="safety")
     def test_with_random_faults(self, exercise):
         """Agreement holds in every slot, in runs with random faults"""
         storm(cast(clients=3, wishes=("add",), server=exercise.RecoveringLeader), **STORM)
@@ -168,6 +152,7 @@ class TestLearningReplica:
             expect s1.store = {{x: red}}            # c1 has asked again
         """
         script(cast(wishes=(), server=exercise.LearningReplica), story)
+        script(cast(5, wishes=(), server=exercise.LearningReplica), A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT)
 
     @points(1, rubric="safety")
     def test_it_does_not_apply_a_slot_for_which_it_has_no_command(self, exercise):

@@ -3,10 +3,11 @@
 Others are made from solution.py by one small change.
 """
 
-from solution import CarefulReplica
+from solution import CarefulReplica, LearningReplica, RecoveringLeader
 
+from consensus_lab.kernel import Context
 from consensus_lab.protocols.multi_paxos.key_value import execute
-from consensus_lab.protocols.multi_paxos.messages import Reply, Request
+from consensus_lab.protocols.multi_paxos.messages import NOOP, Accept, Command, Commit, Reply, Request
 
 
 class PerformsOldRequestsAgain(CarefulReplica):
@@ -20,3 +21,36 @@ class PerformsOldRequestsAgain(CarefulReplica):
         reply = Reply(request.client, request.number, result, self.applied)
         self.client_table[request.client] = reply
         return reply
+
+
+class TakesTheMostFrequentCommand(RecoveringLeader):
+    """it takes the command for which most votes are reported"""
+
+    def choose_command(self, told: list[Accept]) -> Command:
+        commands = [vote.command for vote in told]
+        return max(told, key=lambda vote: (commands.count(vote.command), vote.ballot)).command if told else NOOP
+
+
+class ComparesOnlyNumbers(RecoveringLeader):
+    """it compares the numbers of ballots, without their proposers"""
+
+    def choose_command(self, told: list[Accept]) -> Command:
+        return max(told, key=lambda vote: vote.ballot.number).command if told else NOOP
+
+
+class PrefersARealCommand(RecoveringLeader):
+    """it prefers any command to a no-op"""
+
+    def choose_command(self, told: list[Accept]) -> Command:
+        return max(told, key=lambda vote: (vote.command != NOOP, vote.ballot)).command if told else NOOP
+
+
+class TrustsABallotOfTheSameNumber(LearningReplica):
+    """it relies on a vote in another proposer's ballot of the same number"""
+
+    def learn_own_votes(self, news: Commit | Accept, ctx: Context) -> None:
+        for slot in range(self.applied + 1, news.committed + 1):
+            vote = self.votes.get(slot)
+            if vote is not None and vote.ballot.number == news.ballot.number:
+                self.decisions[slot] = vote.command
+        self.apply_decisions(ctx)

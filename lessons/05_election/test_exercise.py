@@ -10,6 +10,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
 from consensus_lab.grading.schedule_games import election_games
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.vote_stories import THE_OLD_LEADER_FOLLOWS_ANOTHER
 from consensus_lab.protocols.election import cast, everyone_agrees
 
 points = pytest.mark.points
@@ -241,6 +242,10 @@ class TestCheckingPeer:
         script(cast(5, peer=exercise.CheckingPeer), DEAD_LEADER)
 
     @points(1, rubric="safety")
+    def test_a_former_leader_that_says_it_follows_is_not_followed(self, exercise):
+        script(cast(5, peer=exercise.CheckingPeer), THE_OLD_LEADER_FOLLOWS_ANOTHER)
+
+    @points(1, rubric="safety")
     def test_a_candidate_that_is_down_is_not_followed(self, exercise):
         """a vote that the leader sent while it was looking is not enough"""
         story = """
@@ -323,6 +328,14 @@ class TestJoiningPeer:
     def test_a_late_server_joins_and_takes_over_the_round(self, exercise):
         """a server that starts late joins the leader and takes over the round"""
         script(cast(3, peer=exercise.JoiningPeer), COMES_LATE)
+        ahead = """
+            run
+            submit n1 LeaderLost           # n1 alone begins round 2
+            run for 10 s
+            expect n1.leader = n3
+            expect n1.logical_clock = 1
+        """
+        script(cast(3, peer=exercise.JoiningPeer), ahead)
 
     @points(1, rubric="safety")
     def test_a_leader_without_a_quorum_is_not_joined(self, exercise):

@@ -3,10 +3,12 @@
 Others are made from solution.py by one small change.
 """
 
-from solution import ComparingPeer
+from collections.abc import Mapping
 
-from consensus_lab.kernel import Context
-from consensus_lab.protocols.election.messages import Notification
+from solution import CheckingPeer, ComparingPeer, JoiningPeer
+
+from consensus_lab.kernel import Address, Context
+from consensus_lab.protocols.election.messages import Notification, State, address_of
 
 
 class KeepsItsOldVote(ComparingPeer):
@@ -25,3 +27,28 @@ class KeepsItsOldVote(ComparingPeer):
         if heard.election_epoch == self.logical_clock:
             self.recvset[ctx.sender] = heard
             self.count_votes(ctx)
+
+
+class BelievesInAnyoneWhoHasSettled(CheckingPeer):
+    """it believes in a leader that says that it follows another one"""
+
+    def check_leader(self, heard: Notification, votes: Mapping[Address, Notification], ctx: Context) -> bool:
+        leader = address_of(heard.vote.sid)
+        if leader == ctx.me:
+            return heard.election_epoch == self.logical_clock
+        return leader in votes and votes[leader].state is not State.LOOKING
+
+
+class KeepsItsLaterRound(JoiningPeer):
+    """it takes over the round of the others only if it is later than its own"""
+
+    def join(self, heard: Notification, ctx: Context) -> None:
+        if heard.election_epoch == self.logical_clock:
+            self.recvset[ctx.sender] = heard
+            if self.is_established(heard, self.recvset, ctx):
+                self.settle(heard.vote, ctx)
+                return
+        self.out_of_election[ctx.sender] = heard
+        if self.is_established(heard, self.out_of_election, ctx):
+            self.logical_clock = max(self.logical_clock, heard.election_epoch)
+            self.settle(heard.vote, ctx)
