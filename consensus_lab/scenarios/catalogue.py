@@ -250,7 +250,7 @@ def scenario_path(name: str) -> Path:
     if name and os.path.exists(path):
         raise BadInput(
             f"{name} is neither a scenario nor a recorded trace; a scenario is a file that ends in .txt or .py, and a "
-            "trace begins with the line 'trace 1'"
+            "trace begins with the line 'consensus-lab trace 1'"
         )
     raise NoScenario(f"there is no scenario {name!r}, nor a file of that name; {_instead_of(name)}")
 

@@ -90,7 +90,7 @@ def told_by(target: str) -> tuple[Cast, WorldTrace, str | None]:
 
 def refuse_unknown(target: str) -> None:
     """Raise BadInput for a target that is neither a protocol, a class, a scenario nor a trace."""
-    if target in protocols() or playing_in(target) is None:
+    if target in protocols() or (playing_in(target) is None and not is_trace(target)):
         scenario_path(target.rpartition(":")[0] if ".py:" in target else target)
 
 

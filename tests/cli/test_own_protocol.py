@@ -138,6 +138,15 @@ def test_a_trace_opens_after_its_folder_was_moved(here: Path, option: str) -> No
     assert "Another way" not in again.output
 
 
+@pytest.mark.parametrize(("option", "name"), [("--json", "kept.json"), ("--trace", "kept"), ("--trace", "KEPT.TRACE")])
+def test_the_screen_opens_a_trace_of_any_name(here: Path, option: str, name: str) -> None:
+    assert invoke("run", "my_raft/story.txt", option, name).exit_code == 0
+    assert "the stepping screen needs a terminal" in invoke("play", name).output, "and nothing else is wrong"
+    session = open_session(name)
+    session.end()
+    assert len(session.steps) >= len(load_trace(Path(name))[0].lines) > 0
+
+
 def test_a_trace_without_its_protocol_says_where_the_file_belongs(here: Path) -> None:
     assert invoke("run", "my_raft/story.txt", "--trace", "kept.trace").exit_code == 0
     (here / "my_raft").rename(here / "elsewhere")
