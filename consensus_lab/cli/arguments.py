@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 import click
 from click.shell_completion import CompletionItem
 
-from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput
+from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput, decoded
 
 
 class ScenarioName(click.types.StringParamType):
@@ -61,6 +61,7 @@ class OutputFile(click.Path):
             self.fail(f"{named!r} is not the name of a file.", param, ctx)
         if named != "-":
             refuse_unwritable(Path(named))
+            refuse_newer_trace(Path(named))
         return Path(named)
 
 
@@ -101,6 +102,18 @@ def refuse_unwritable(path: Path) -> None:
             path.unlink()
     except OSError as error:
         raise BadInput(f"cannot write {path}: {error.strerror}") from None
+
+
+def refuse_newer_trace(path: Path) -> None:
+    """Raise BadInput if this file is a trace of a newer version, which this one could not write again."""
+    from consensus_lab.kernel.trace import VERSION
+    from consensus_lab.kernel.typed_text import newer, version_in
+
+    if os.path.isfile(path) and os.access(path, os.R_OK):
+        with path.open("rb") as old:
+            version = version_in(decoded(old.read(1_000), errors="replace"), "trace")
+        if version is not None and version > VERSION:
+            raise BadInput(f"{path}: {newer('trace', version, VERSION)}")
 
 
 def write(path: Path, text: str) -> None:

@@ -12,6 +12,7 @@ from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.kits import github_repository, gradescope_zip
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
+from consensus_lab.sim.trace_files import write_whole
 
 
 @click.group(
@@ -49,7 +50,7 @@ def gradescope(lesson: str, file: Path, tests: Path | None) -> None:
         except GraderFailed as error:
             fail(str(error), 3)
     with writing(file):
-        file.write_bytes(gradescope_zip(found, tests))
+        write_whole(file, gradescope_zip(found, tests))
     click.echo(f"{file} grades {found.name}. Upload it to Gradescope, and choose Ubuntu 24.04 as its base image.")
 
 

@@ -18,6 +18,7 @@ from consensus_lab.grading.workbook import Workbook, open_workbook, start, workb
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim.trace_files import write_whole
 
 PENDING = 1
 
@@ -260,7 +261,7 @@ def pack_answers(lesson: str, name: str) -> None:
         raise BadInput("say your name: consensus-lab learn pack LESSON NAME")
     file = Path(f"{letters}-{book.lesson.name}.zip")
     with writing(file):
-        file.write_bytes(pack(book, name))
+        write_whole(file, pack(book, name))
     done = tr(
         "{passed} of {exercises} exercises have passed", passed=len(book.passed), exercises=len(book.lesson.exercises)
     )

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.cast import quoted
+from consensus_lab.kernel.cast import quoted, unquoted
 from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.sim import WorldTrace
 
@@ -41,37 +41,49 @@ def keep(trace: WorldTrace, cast: Cast, picker: object, captions: Mapping[int, l
 def portable(header: Header, folder: Path) -> Header:
     """The header for a trace in this folder: it names files beside the trace, or beside its folder, without their path.
 
-    So a folder with a protocol and its traces can be moved or copied to another machine.
+    So a folder with a protocol and its traces can be moved or copied to another machine. A reader looks beside the
+    trace first. If it would find another file of the same name there, the name begins with ``../``.
     """
     home = folder.absolute()
-    beside = [quoted(str(each).rstrip(os.sep) + os.sep) for each in (home, home.parent)]
+    beside, above = (quoted(str(each).rstrip(os.sep) + os.sep) for each in (home, home.parent))
 
     def shortened(text: str) -> str:
-        return next((text.removeprefix(prefix) for prefix in beside if text.startswith(prefix)), text)
+        if text.startswith(beside) or not text.startswith(above):
+            return text.removeprefix(beside)
+        name = text.removeprefix(above)
+        file = name.rpartition(":")[0] if ".py:" in name else name
+        return f"../{name}" if (home / unquoted(file)).exists() else name
 
     cast = tuple((name, shortened(text)) for name, text in header.cast)
     return replace(header, protocol=shortened(header.protocol), cast=cast)
 
 
-def write_whole(path: Path, text: str) -> None:
-    """Write a text file. If that fails, a file that was there stays as it was. Raises OSError.
+def write_whole(path: Path, content: str | bytes) -> None:
+    """Write a file. If that fails, a file that was there stays as it was. Raises OSError.
 
-    The text goes to a new file, which then takes the place of the old one. A pipe, a terminal, and a file in a folder
-    in which nothing may be created, are written directly.
+    The content goes to a new file, which then takes the place of the old one. A pipe, a terminal, and a file in a
+    folder in which nothing may be created, are written directly.
     """
     target = Path(os.path.realpath(path))
     beside = target.with_name(f".{target.name[:200]}.{os.getpid()}.new")
     if (target.exists() and not target.is_file()) or not os.access(target.parent, os.W_OK):
-        path.write_text(text, encoding="utf-8")
+        _write(path, content)
         return
     try:
-        beside.write_text(text, encoding="utf-8")
+        _write(beside, content)
         if target.exists():
             beside.chmod(target.stat().st_mode)
         beside.replace(target)
     except BaseException:
         beside.unlink(missing_ok=True)
         raise
+
+
+def _write(path: Path, content: str | bytes) -> None:
+    if isinstance(content, bytes):
+        path.write_bytes(content)
+    else:
+        path.write_text(content, encoding="utf-8")
 
 
 def not_kept(error: Exception) -> str:

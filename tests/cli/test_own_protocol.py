@@ -241,3 +241,14 @@ def test_an_installed_package_offers_lessons_by_an_entry_point(here: Path, offer
 def test_a_name_that_cannot_be_used_is_refused(here: Path, name: str, why: str) -> None:
     shown = invoke("new", "protocol", name)
     assert (shown.exit_code, why in shown.output) == (2, True), shown.output
+
+
+@pytest.mark.parametrize("target", ["my_raft/my_raft.py", "my_raft/my_raft.py:Server"])
+def test_a_trace_does_not_name_another_file_of_the_same_name_beside_it(here: Path, target: str) -> None:
+    other = here / "my_raft" / "second_try"
+    other.mkdir()
+    (other / "my_raft.py").write_text("raise ValueError('the other file')", encoding="utf-8")
+    assert invoke("run", target, "--trace", other / "a.trace").exit_code == 0
+    shutil.move(here / "my_raft", here / "moved")
+    shown = invoke("replay", here / "moved" / "second_try" / "a.trace")
+    assert shown.exit_code == 0, shown.output
