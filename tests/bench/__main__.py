@@ -1,4 +1,4 @@
-"""``make bench``: screen, simulator, checkers, fuzzer, liveness, histories, sweeps, network, logs and ZooKeeper.
+"""``make bench``: screen, simulator, grader, checkers, fuzzer, histories, sweeps, network, logs and ZooKeeper.
 
 Its first part, ``released``, says how many times as fast this version is as the released one.
 
@@ -13,7 +13,9 @@ import sys
 PARTS = (
     "released",
     "simulator",
+    "grading",
     "checker",
+    "cores",
     "rivals",
     "fuzz",
     "liveness",

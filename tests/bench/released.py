@@ -1,8 +1,8 @@
 """How many times as fast this version is as the released one: the simulator, the checker, and grading.
 
 Both versions do the same work in turn, each in a new process, and the ratio is of their processor times. So the load
-and the speed of the machine matter little. The released version is taken from the repository's history. Its lessons had
-fewer exercises and tests.
+and the speed of the machine matter little. A line shows the round with the median ratio. The released version is taken
+from the repository's history. Its lessons had fewer exercises and tests.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from tests.bench.workloads import WORK
 
 RELEASED = "8fc0a9f"
 HERE = Path(__file__).parents[2]
-ROUNDS = 2
+ROUNDS = 3
 
 
 def main() -> None:
@@ -34,7 +34,7 @@ def main() -> None:
         print(f"{'work for each second of processor time':<40}{'released':>10}{'now':>10}{'ratio':>7}")
         for name in WORK:
             turns = [(speed(name, Path(folder)), speed(name, HERE)) for _ in range(ROUNDS)]
-            before, now = map(max, zip(*turns, strict=True))
+            before, now = sorted(turns, key=lambda turn: turn[1] / turn[0])[ROUNDS // 2]
             print(f"{name:<40}{amount(before):>10}{amount(now):>10}{now / before:>7.1f}", flush=True)
 
 

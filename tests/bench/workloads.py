@@ -16,12 +16,10 @@ from pathlib import Path
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always
 from consensus_lab.kernel import Cast
-from consensus_lab.protocols import paxos, two_phase_commit, zab
+from consensus_lab.protocols import election, paxos, two_phase_commit, zab
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import NAMES
 from consensus_lab.sim.pickers import Rounds, Seeded, play
-
-STATES = 100_000
 
 
 def simulated(cast: Callable[[], Cast], seeds: int) -> int:
@@ -30,9 +28,12 @@ def simulated(cast: Callable[[], Cast], seeds: int) -> int:
     return sum(len(play(World.of(cast()), pick(seed), steps=300)) for pick in pickers for seed in range(seeds))
 
 
-def searched(cast: Cast, **bound: int) -> int:
-    """States in which every claim of the protocol is checked."""
-    return explore(cast, states=STATES, **bound).judge(Always(cast.invariants)).progress.distinct
+def searched(cast: Cast, states: int, **bound: int) -> int:
+    """States in which every claim of the protocol is checked.
+
+    A search needs enough of them to take a second or more: the import of numpy alone takes a quarter of a second.
+    """
+    return explore(cast, states=states, **bound).judge(Always(cast.invariants)).progress.distinct
 
 
 def graded(name: str) -> int:
@@ -65,9 +66,10 @@ WORK: dict[str, Callable[[], int]] = {
     "simulator, two-phase commit": lambda: simulated(lambda: two_phase_commit.cast(3), 600),
     "simulator, Paxos": lambda: simulated(lambda: paxos.cast(2), 300),
     "simulator, ZAB": lambda: simulated(zab.cast, 60),
-    "check, Paxos with its claims": lambda: searched(paxos.cast(2), timeouts=0),
-    "check, ZAB with its claims": lambda: searched(zab.cast(), crashes=1),
-    "check, two-phase commit": lambda: searched(two_phase_commit.cast(3), crashes=1, duplicates=1),
+    "check, Paxos with its claims": lambda: searched(paxos.cast(2), 200_000, timeouts=0),
+    "check, ZAB with its claims": lambda: searched(zab.cast(), 300_000, crashes=1),
+    "check, election with its claims": lambda: searched(election.cast(), 300_000, crashes=1),
+    "check, two-phase commit": lambda: searched(two_phase_commit.cast(3), 2_000_000, crashes=1, duplicates=1),
     "grade, two-phase commit": lambda: graded("two-phase-commit"),
     "grade, Paxos": lambda: graded("paxos"),
 }

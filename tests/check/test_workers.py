@@ -43,7 +43,7 @@ def forked(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
 
     monkeypatch.setattr(os, "fork", listed_fork)
     monkeypatch.setattr(threads, "SHORTEST", 50)
-    for name, value in {"FEWEST": 1, "START": 0, "START_PER_BYTE": 0}.items():
+    for name, value in {"FEWEST": 1, "START": 0, "START_PER_BYTE": 0, "SHARE": 0}.items():
         monkeypatch.setattr(helper_processes, name, value)
     yield helpers
     assert set(threading.enumerate()) <= set(before)

@@ -26,6 +26,8 @@ from consensus_lab.check.engine.memory_usage import held
 START = 0.05
 START_PER_BYTE = 1e-9
 """Seconds that new helpers must be able to save. After a fork, the first write to each page of memory is slow."""
+SHARE = 0.1
+"""And this part of all time since the last fork: the slow writes would cost more where claims matter less."""
 FEWEST = 64
 """Fewer questions are not worth a message to a helper."""
 MOST = 1 << 18
@@ -47,6 +49,7 @@ class Helpers:
         self._workers = workers if hasattr(os, "fork") else 1
         self._helpers: dict[int, Connection] = {}  # by process id
         self._unaided = 0.0  # seconds that helpers could have saved since the last were forked
+        self._forked = time.perf_counter()
         self._round = 0
         # Each answer is stored as 2 * round + answer. So one that a helper gives too late is never taken for another.
         self._answers = memoryview(mmap.mmap(-1, 8 * MOST)).cast("q")
@@ -58,7 +61,7 @@ class Helpers:
         return [answer for start in range(0, len(numbers), MOST) for answer in self._share(numbers[start:][:MOST])]
 
     def _share(self, numbers: Sequence[int]) -> list[bool]:
-        if self._unaided >= START + START_PER_BYTE * held():
+        if self._unaided >= max(START + START_PER_BYTE * held(), SHARE * (time.perf_counter() - self._forked)):
             self._fork()
         self._round += 1
         answers, no = self._answers, 2 * self._round
@@ -83,7 +86,7 @@ class Helpers:
     def _fork(self) -> None:
         """Replace the helpers, as far as the system allows."""
         self.close()
-        self._unaided, search = 0.0, os.getpid()
+        self._unaided, self._forked, search = 0.0, time.perf_counter(), os.getpid()
         try:
             with suppress(OSError), warnings.catch_warnings():
                 warnings.simplefilter("ignore", DeprecationWarning)  # about threads: those of the search are idle
