@@ -148,7 +148,8 @@ def test_a_split_table_reports_the_same_new_keys_as_a_whole_one(batches: list[li
         split, whole = SplitKeyTable(some), KeyTable(bits=2)
         for batch in batches:
             keys = np.array(batch, np.uint64)
-            assert split.add(keys).tolist() == whole.add(keys).tolist()
+            first, second = split.add([split.split(keys[:40]), split.split(keys[40:])])
+            assert [*first, *(second + 40)] == whole.add(keys).tolist()
 
 
 def test_threads_work_at_the_same_time_and_keep_the_order() -> None:

@@ -5,6 +5,9 @@ They use open addressing with triangular probing (Knuth, vol. 3, section 6.4). T
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import NamedTuple
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -91,9 +94,12 @@ class KeyTable:
         return np.flatnonzero(fresh)
 
     def _take(self, places: Rows, wanting: Rows) -> Rows:
-        """Several keys may want the same free place. Each writes its index there; the last writer wins the place."""
+        """Several keys may want the same free place. Each writes its index there; the first one writes last, and wins.
+
+        So of equal keys the first is the new one, however they are cut into batches.
+        """
         indices = self.keys.view(np.intp)
-        indices[places] = wanting
+        indices[places[::-1]] = wanting[::-1]
         return indices.take(places)
 
     def _grow(self, bits: int) -> None:
@@ -127,6 +133,13 @@ class KeyMap(KeyTable):
         self.values[self.places(keys)] = values
 
 
+class Split(NamedTuple):
+    """Some keys, by the table to which they belong."""
+
+    keys: list[Keys]
+    indices: list[Rows]  # where they stood; empty if there is one table
+
+
 class SplitKeyTable:
     """A set of keys in one table for each thread. A key always belongs to the same table, so no lock is needed."""
 
@@ -134,24 +147,30 @@ class SplitKeyTable:
         self._threads = threads
         self._tables = [KeyTable() for _ in range(threads.count)]
 
-    def add(self, keys: Keys) -> Rows:
-        """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
-        if len(self._tables) == 1:
-            return self._tables[0].add(keys)
-        owners, fresh = np.empty(len(keys), np.uint16), np.zeros(len(keys), np.bool_)
-        share = max(table.count for table in self._tables) + len(keys) // len(self._tables)  # all grow at the same time
+    def split(self, keys: Keys) -> Split:
+        """Sort these keys by their tables. Any thread may call this."""
+        count = len(self._tables)
+        if count == 1:
+            return Split([keys], [])
+        owners = (keys * SPREADING >> np.uint64(32)) * np.uint64(count) >> np.uint64(32)
+        indices = [np.flatnonzero(owners == number) for number in range(count)]
+        return Split([keys.take(own) for own in indices], indices)
 
-        def find_owners(part: slice) -> None:
-            owners[part] = (keys[part] * SPREADING >> np.uint64(32)) * np.uint64(len(self._tables)) >> np.uint64(32)
+    def add(self, pieces: Sequence[Split]) -> list[Rows]:
+        """Insert the keys of all pieces. Return for each the indices of the new ones, in order, without duplicates."""
+        if len(self._tables) == 1:
+            return [self._tables[0].add(piece.keys[0]) for piece in pieces]
+        fresh = [np.zeros(sum(map(len, piece.keys)), np.bool_) for piece in pieces]
+        total = sum(map(len, fresh))
+        share = max(table.count for table in self._tables) + total // len(self._tables)  # all grow at the same time
 
         def add_own(number: int) -> None:
-            own = np.flatnonzero(owners == number)
             self._tables[number].make_room(share)
-            fresh[own.take(self._tables[number].add(keys.take(own)))] = True
+            for piece, new in zip(pieces, fresh, strict=True):
+                new[piece.indices[number].take(self._tables[number].add(piece.keys[number]))] = True
 
-        self._threads.in_slices(find_owners, len(keys))
-        self._threads.map(add_own, range(len(self._tables)), len(keys))
-        return np.flatnonzero(fresh)
+        self._threads.map(add_own, range(len(self._tables)), total)
+        return [np.flatnonzero(new) for new in fresh]
 
 
 def paired(one: Numbers, other: Numbers) -> Keys:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import count
 from operator import itemgetter
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import numpy as np
 
@@ -18,6 +18,8 @@ from consensus_lab.check.engine.fingerprints import fingerprint, plus
 from consensus_lab.check.engine.hash_tables import UNKNOWN, Keys, Numbers, Rows
 from consensus_lab.check.engine.numpy_states import NOTHING, Columns, GrowingArray, PartValues
 from consensus_lab.check.engine.threads import Threads
+
+Result = TypeVar("Result")
 
 
 class Effect(NamedTuple):
@@ -34,6 +36,7 @@ class MoveLists:
     def __init__(self) -> None:
         self._counts, self._starts, self._lengths = GrowingArray(), GrowingArray(), GrowingArray()  # by list
         self._effects = GrowingArray()
+        self.extend([(0, [])])  # number 0 is the empty list
 
     def __len__(self) -> int:
         return self._counts.length
@@ -46,13 +49,13 @@ class MoveLists:
         self._counts.extend([moves for moves, _ in lists])
         self._effects.extend([effect for _, effects in lists for effect in effects])
 
-    def moves(self, lists: Numbers, rows: Rows) -> tuple[int, Rows, Numbers]:
-        """The number of moves in these lists, each of a row; and for each move with an effect, its row and effect."""
+    def moves(self, lists: Numbers) -> tuple[int, Rows, Numbers]:
+        """The number of moves in these lists; and for each move with an effect, its list's index and the effect."""
         lengths = self._lengths.array.take(lists)
         ends = np.cumsum(lengths)
         which = np.repeat(np.arange(len(lists)), lengths)
         places = np.arange(len(which)) + (self._starts.array.take(lists) - (ends - lengths)).take(which)
-        return int(self._counts.array.take(lists).sum()), rows.take(which), self._effects.array.take(places)
+        return int(self._counts.array.take(lists).sum()), which, self._effects.array.take(places)
 
 
 class MoveTable:
@@ -100,6 +103,10 @@ class Moves(NamedTuple):
     effects: Numbers
     fingerprints: Keys  # of the states that they lead to
 
+    def only(self, which: Rows) -> tuple[Rows, Numbers, Keys]:
+        """The rows, effects and fingerprints of some of the moves."""
+        return self.rows.take(which), self.effects.take(which), self.fingerprints.take(which)
+
 
 class MoveEffects:
     """All effects of moves in one search, and the rows and fingerprints that they lead to."""
@@ -125,28 +132,30 @@ class MoveEffects:
         nodes = enumerate(zip(self.columns.nodes, self.space.memos, strict=True))
         return [MoveTable(self._lists, seen.parts, memo.essence, partial(find, node)) for node, (seen, memo) in nodes]
 
-    def moves(self, columns: Sequence[Numbers], before: Keys) -> Moves:
-        """The moves out of these rows, which have these fingerprints: first all of one node, then of the next.
+    def moves(self, columns: Sequence[Numbers], before: Keys, then: Callable[[Moves], Result]) -> list[Result]:
+        """The moves out of these rows, which have these fingerprints, row by row, in a piece for each thread.
 
-        Rules run only in `lists_of`, in the calling thread, where a time limit or Ctrl-C can stop them.
+        The thread passes its piece to `then`. Rules run only in `lists_of`, in the calling thread, where a time limit
+        or Ctrl-C can stop them.
         """
         found = [menu.lists_of(numbers) for menu, numbers in zip(self._menus, columns, strict=False)]
-        out_of = [np.arange(len(before))] * len(found)
         if self.space.bound.timers == "late":
             still = self._still(columns)
-            found += [menu.lists_of(numbers[still]) for menu, numbers in zip(self._late, columns, strict=False)]
-            out_of += [still] * len(self._late)
-        lists, rows, additions = np.concatenate(found), np.concatenate(out_of), self._fingerprints.all()
+            for menu, numbers in zip(self._late, columns, strict=False):
+                found.append(np.zeros(len(before), np.int32))
+                found[-1][still] = menu.lists_of(numbers[still])
+        additions = self._fingerprints.all()
 
         def expand(part: slice) -> Moves:
-            number, sources, effects = self._lists.moves(lists[part], rows[part])
-            return Moves(number, sources, effects, plus(before.take(sources), additions.take(effects)))
+            number, which, effects = self._lists.moves(np.stack([lists[part] for lists in found], 1).ravel())
+            rows = which // len(found) + part.start
+            return Moves(number, rows, effects, plus(before.take(rows), additions.take(effects)))
 
-        numbers, *arrays = zip(*self._threads.in_slices(expand, len(lists)), strict=True)
-        moves = Moves(sum(numbers), *(np.concatenate(parts) if len(parts) > 1 else parts[0] for parts in arrays))
-        if self.space.decision_order:
+        if self.space.decision_order:  # it calls the user's `commute`, and numbers new orders
+            moves = expand(slice(0, len(before)))
             self._add_decisions(moves, columns[-1])
-        return moves
+            return [then(moves)]
+        return self._threads.in_slices(lambda part: then(expand(part)), len(before), len(found))
 
     def _add_decisions(self, moves: Moves, histories: Numbers) -> None:
         """Correct the fingerprints after moves that change the order of decisions."""

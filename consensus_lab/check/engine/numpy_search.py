@@ -35,7 +35,8 @@ from consensus_lab.check.engine.threads import Threads
 from consensus_lab.sim import Choice
 
 CHUNK = 1 << 16
-"""Rows that are expanded at a time: enough to keep numpy busy, and few enough to need little memory."""
+"""Rows that a thread expands at a time: enough to keep numpy busy, and few enough to need little memory."""
+MOST_CHUNKS = 8
 
 
 Links = NDArray[np.uint32]
@@ -60,15 +61,11 @@ class Level(NamedTuple):
         return len(self.fingerprints)
 
 
-def joined(levels: Sequence[Level]) -> Level:
+def joined(levels: Sequence[Level], threads: Threads) -> Level:
     """These levels as one."""
-    columns = [np.concatenate(parts) for parts in zip(*(level.columns for level in levels), strict=True)]
-    return Level(
-        columns,
-        np.concatenate([level.fingerprints for level in levels]),
-        np.concatenate([level.parents for level in levels]),
-        np.concatenate([level.effects for level in levels]),
-    )
+    parts = list(zip(*((*level.columns, *level[1:]) for level in levels), strict=True))
+    *columns, fingerprints, parents, effects = threads.map(np.concatenate, parts, sum(level.size for level in levels))
+    return Level(columns, fingerprints, parents, effects)
 
 
 def keep_freed_memory() -> None:
@@ -108,7 +105,7 @@ class LevelSearch(LimitedSearch):
         self._roots = list(roots or [space.initial])
         self._distinct = self._generated = len(self._roots)
         self._left_out = 0
-        self._chunk = CHUNK
+        self._chunk = self._usual_chunk = CHUNK * min(workers, MOST_CHUNKS)
         self._unexpanded = 0  # states of the second to last level that are not expanded yet
         self._next: list[Level] = []
 
@@ -139,7 +136,7 @@ class LevelSearch(LimitedSearch):
                     self._links.append((level.parents, level.effects))
                     self._next = [level.part(np.arange(0))]
                     over = self._expand(level)
-                    level = joined(self._next)
+                    level = joined(self._next, self._threads)
                     self._next = [level]
             except LimitReached as full:
                 self.stopped = str(full)
@@ -148,7 +145,7 @@ class LevelSearch(LimitedSearch):
         rows = [self.columns.row(root) for root in self._roots]
         columns = [np.array(numbers, np.int32) for numbers in zip(*rows, strict=True)]
         fingerprints: Keys = np.array([fingerprint(root + 1) for root in self._roots], np.uint64)  # 0 is not a key
-        self._seen.add(fingerprints)
+        self._seen.add([self._seen.split(fingerprints)])
         nothing = np.zeros(len(rows), np.uint32)
         return Level(columns, fingerprints, nothing, nothing.astype(np.int32))
 
@@ -160,7 +157,7 @@ class LevelSearch(LimitedSearch):
             level = level.part(rows)
         start = 0
         while start < len(rows):
-            chunk, begun = rows[start : start + self._chunk], self.budget.clock()
+            chunk, begun = rows[start : start + min(self._chunk, self._before_the_limit())], self.budget.clock()
             part = level.part(slice(start, start + len(chunk)))
             start += len(chunk)
             self._unexpanded = len(rows) - start
@@ -173,17 +170,23 @@ class LevelSearch(LimitedSearch):
             self._next.append(fresh)
             if self._is_settled(fresh) or self._spent():
                 return True
-            self._chunk = next_chunk(CHUNK, len(chunk), self.budget.clock() - begun)
+            self._chunk = next_chunk(self._usual_chunk, len(chunk), self.budget.clock() - begun)
         return False
+
+    def _before_the_limit(self) -> int:
+        """Rows to expand if the limit of states is near, so that the search does not go far beyond it."""
+        most = self.budget.states
+        return self._chunk if most is None else max(CHUNK // 4, (most - self._distinct) // 2)
 
     def _successors(self, level: Level, rows: Rows) -> Level:
         """The new states that these states lead to, without duplicates."""
-        moves = self.effects.moves(level.columns, level.fingerprints)
-        self._generated += moves.number
-        fresh = self._seen.add(moves.fingerprints)
-        out_of, effects = moves.rows.take(fresh), moves.effects.take(fresh)
+        pieces = self.effects.moves(level.columns, level.fingerprints, lambda m: (m, self._seen.split(m.fingerprints)))
+        self._generated += sum(moves.number for moves, _ in pieces)
+        fresh = self._seen.add([split for _, split in pieces])
+        new = self._threads.map(lambda n: pieces[n][0].only(fresh[n]), range(len(pieces)), sum(map(len, fresh)))
+        out_of, effects, fingerprints = map(np.concatenate, zip(*new, strict=True))
         columns = self.effects.after(level.columns, out_of, effects)
-        return self._within_copies(Level(columns, moves.fingerprints[fresh], rows[out_of].astype(np.uint32), effects))
+        return self._within_copies(Level(columns, fingerprints, rows.take(out_of).astype(np.uint32), effects))
 
     def _within_copies(self, level: Level) -> Level:
         """Leave out the states with too many equal messages in flight."""

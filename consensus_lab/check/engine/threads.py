@@ -41,11 +41,11 @@ class Threads:
             other.result()
         return [results[place] for place in range(len(items))]
 
-    def in_slices(self, work: Callable[[slice], Result], length: int) -> list[Result]:
-        """The result of `work` for consecutive slices of arrays of this length; at least one."""
-        count = self._worth(length)
-        ends = [length * number // count for number in range(count + 1)]
-        return self.map(work, [slice(start, end) for start, end in pairwise(ends)], length)
+    def in_slices(self, work: Callable[[slice], Result], rows: int, columns: int = 1) -> list[Result]:
+        """The result of `work` for consecutive slices of a table of this size; at least one."""
+        count = self._worth(rows * columns)
+        ends = [rows * number // count for number in range(count + 1)]
+        return self.map(work, [slice(start, end) for start, end in pairwise(ends)], rows * columns)
 
     def _worth(self, elements: int) -> int:
         return max(1, min(self.count, elements // SHORTEST))
