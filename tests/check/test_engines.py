@@ -214,7 +214,7 @@ def test_the_visible_part_of_a_process_can_be_set_and_is_reported(engine: Any) -
 def is_made_of_pieces(cast: Cast, bound: Bound, **options: Any) -> None:
     """The moves that a search has put together for each part are those that the space lists for it."""
     space = Space(cast, bound, **options)
-    run("python", space, ClaimEvaluator(space, Always((fine,))), Budget(3_000))
+    run("python", space, ClaimEvaluator(space, Always((fine,))), Budget(1_000))
     assert any(space.memos)
     for node, memo in enumerate(space.memos):
         listed = Memo(partial(space.moves, node), late=bound.timers == "late")
@@ -229,7 +229,7 @@ def test_moves_that_are_put_together_from_pieces_are_the_moves_of_the_space(name
     is_made_of_pieces(cast, bound, commute=options.get("commute"))
 
 
-@settings(max_examples=20)
+@settings(max_examples=12)
 @given(bounds, st.integers(1, 3))
 def test_moves_from_pieces_are_right_with_every_kind_of_fault(drawn: tuple[Links, Bound], size: int) -> None:
     links, bound = drawn

@@ -25,8 +25,8 @@ SPREADING = np.uint64(0xBF58476D1CE4E5B9)
 """Another such number, so that the table of a key says nothing about its place in it."""
 FULLEST = 0.6
 SMALL_BITS = 22
-AT_ONCE = 1 << 17
-"""Places whose keys are moved to a larger table at a time, so that growing needs little extra memory."""
+AT_ONCE = 100_000
+"""Keys that are inserted at a time, so that their places stay in the cache, and growing needs little extra memory."""
 UNKNOWN = -1
 
 
@@ -45,7 +45,8 @@ class KeyTable:
     def add(self, keys: Keys) -> Rows:
         """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
         self.make_room(self.count + len(keys))
-        fresh = self._put(keys)
+        starts = range(0, max(len(keys), 1), AT_ONCE)
+        fresh = np.concatenate([self._put(keys[start : start + AT_ONCE]) + start for start in starts])
         self.count += len(fresh)
         return fresh
 

@@ -167,14 +167,18 @@ class MoveEffects:
         moves.fingerprints[decided] = plus(moves.fingerprints[decided], change)
 
     def after(self, columns: Sequence[Numbers], rows: Rows, effects: Numbers) -> list[Numbers]:
-        """The rows after these effects. Each column has its own tables, so threads do not get in each other's way."""
+        """The rows after these effects. Threads look up the known sums. New ones need Python, and so one thread."""
+        additions = [added.all() for added in self._additions]
 
-        def column_after(place: int) -> Numbers:
-            return self.columns.all[place].after(columns[place].take(rows), self._additions[place].of(effects))
+        def known(place: int) -> tuple[Numbers, Rows]:
+            numbers = self.columns.all[place].after(columns[place].take(rows), additions[place].take(effects))
+            return numbers, np.flatnonzero(numbers == UNKNOWN)
 
-        nodes = len(self.columns.nodes)
-        found = self._threads.map(column_after, range(nodes), nodes * len(rows))
-        return [*found, column_after(nodes)] if self.space.decision_order else found  # that calls the user's `commute`
+        found = self._threads.map(known, range(len(columns)), len(columns) * len(rows))
+        for column, before, added, (numbers, new) in zip(self.columns.all, columns, additions, found, strict=True):
+            if len(new):
+                numbers[new] = column.sums(before.take(rows.take(new)), added.take(effects.take(new)))
+        return [numbers for numbers, _ in found]
 
     def move(self, number: int, state: int) -> Move:
         """A move out of this state that has this effect."""

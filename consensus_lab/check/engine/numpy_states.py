@@ -92,9 +92,9 @@ class Column(Generic[Part]):
         return number
 
     def after(self, numbers: Numbers, additions: Numbers) -> Numbers:
-        """The parts after these additions. Changes the array itself."""
+        """The parts after these additions; UNKNOWN where a sum is new. Changes the array itself, and not the column."""
         changed = np.flatnonzero(additions != NOTHING)
-        numbers[changed] = self.sums(numbers.take(changed), additions.take(changed))
+        numbers[changed] = self._sums.get(paired(numbers.take(changed), additions.take(changed)))
         return numbers
 
     def sums(self, numbers: Numbers, additions: Numbers) -> Numbers:
