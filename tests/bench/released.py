@@ -1,8 +1,9 @@
 """How many times as fast this version is as the released one: the simulator, the checker, and grading.
 
-Both versions do the same work in turn, each in a new process, and the ratio is of their processor times. So the load
-and the speed of the machine matter little. A line shows the round with the median ratio. The released version is taken
-from the repository's history. Its lessons had fewer exercises and tests.
+The ratio is of processor times. Both versions work at the same time on the same core, each run in a new process, and
+this version repeats its work until the released one is done. So a machine whose speed changes from minute to minute
+slows both alike. The released version is taken from the repository's history. Its lessons had fewer exercises
+and tests.
 """
 
 from __future__ import annotations
@@ -13,13 +14,14 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from statistics import harmonic_mean
 
 from tests.bench.workloads import WORK
 
 RELEASED = "8fc0a9f"
 HERE = Path(__file__).parents[2]
-ROUNDS = 3
 
 
 def main() -> None:
@@ -33,9 +35,17 @@ def main() -> None:
             files.extractall(folder, filter="data")
         print(f"{'work for each second of processor time':<40}{'released':>10}{'now':>10}{'ratio':>7}")
         for name in WORK:
-            turns = [(speed(name, Path(folder)), speed(name, HERE)) for _ in range(ROUNDS)]
-            before, now = sorted(turns, key=lambda turn: turn[1] / turn[0])[ROUNDS // 2]
+            before, now = side_by_side(name, Path(folder))
             print(f"{name:<40}{amount(before):>10}{amount(now):>10}{now / before:>7.1f}", flush=True)
+
+
+def side_by_side(name: str, released: Path) -> tuple[float, float]:
+    """The work that the released version and this one do in a second."""
+    with ThreadPoolExecutor(1) as other:
+        before, now = other.submit(speed, name, released), [speed(name, HERE)]
+        while not before.done():
+            now.append(speed(name, HERE))
+    return before.result(), harmonic_mean(now)
 
 
 def amount(work: float) -> str:

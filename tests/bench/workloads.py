@@ -77,6 +77,8 @@ WORK: dict[str, Callable[[], int]] = {
 
 def main() -> None:
     """Print how much of one kind of work a second of processor time does."""
+    if hasattr(os, "sched_setaffinity"):
+        os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     before = sum(os.times()[:4])
     done = WORK[sys.argv[1]]()
     print(done / (sum(os.times()[:4]) - before))
