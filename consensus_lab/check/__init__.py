@@ -9,12 +9,13 @@ How it works, from the bottom up:
 
 - `engine.local_states`: the state of one node, with the outcome of every event. Each step is taken once, in a `World`
   with this node alone.
-- `engine.state_space`, `network_encoding`, `packed_state`: a global state is one integer. It has a number for each
-  local state, the messages in flight, and how much of the bound is used. A move adds a constant to it.
+- `engine.state_space`, `network_encoding`, `fifo_links`, `packed_state`: a global state is one integer. It has a number
+  for each local state, the messages in flight, and how much of the bound is used. A move adds a constant to it.
 - `engine.cached_moves`: the moves of a node, by the part of the state that it sees.
 - `engine.search`, `numpy_search`, `depth_first`: the search loops. They add integers and look them up.
 - `engine.state_view`, `claim_evaluator`: what a claim sees of a state. It is asked once for all states that look the
   same.
+- `engine.threads`, `helper_processes`: share the arrays and the claims of one search among several cores.
 - `symmetry`, `engine.partial_order`: search fewer states, on request.
 - `liveness`: whether every fair run reaches a goal.
 - `explore`, `verdict`, `story`: the question, the answer, and the run that shows it, repeated in a `World`.

@@ -1,8 +1,8 @@
 """Messages in flight on FIFO links, as fields of a state: one number for the contents of each link.
 
 A step changes the connections of its node with several others, and each of them independently of the rest. So the
-effect of a step is worked out for each connection alone, and these are added. A node sees a hundred thousand
-combinations of contents, but one connection has only some hundreds.
+effect of a step is worked out for each connection alone, and these are added. A node sees many more
+combinations of contents than one connection has.
 """
 
 from __future__ import annotations

@@ -5,9 +5,9 @@ fork. It gets questions through a pipe, and writes the answers into shared memor
 the list, and this process begins at its start.
 
 A helper only saves time: this process answers every question itself that is still open when it gets there. So it never
-waits for an answer, and a helper can simply pass over a question. It does that if the question raises an exception, as
-one about a local state that is newer than the helper does. The search then meets a real error itself, in the right
-order. When this process has spent as much time beyond its fair share as new helpers cost, it forks new ones.
+waits for an answer, and a helper can simply pass over a question. It does that if the question raises an exception, for
+example because it is about a local state that is newer than the helper. The search meets a real error itself, in the
+right order. When this process has spent as much time beyond its fair share as new helpers cost, it forks new ones.
 """
 
 from __future__ import annotations

@@ -5,9 +5,10 @@ recognised by a fingerprint of 63 bits; only new states get a row. Two states ca
 the second one is missed. The verdict states the probability.
 
 With several workers, threads share the work on arrays (`threads`), and forked helpers share the claims
-(`helper_processes`). The search finds the same states in the same order as with one. Rules run in the calling thread
-only: each new local state needs a number that the whole search agrees on, and to send one to another process takes
-about as long as to work it out.
+(`helper_processes`). Each level has the same states as with one worker. Rules run, and new moves are found, in the
+calling thread only, because each new local state needs a number that the whole search agrees on. To split the states
+among processes instead would not help much: each half of the states of Paxos, ZAB or two-phase commit contains two
+thirds or more of all local states, so both processes would run most of the rules.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Chooses the engine: plain Python, or numpy for large spaces if it is installed. Both find the same.
 
-numpy searched 2.2 million states (14.8 million steps) in 12.6 s of processor time; plain Python needs several times as
-long. For small spaces numpy is slower, so a search begins in plain Python.
+For millions of states numpy is several times as fast (`make bench ARGS=checker`). For small spaces it is slower, so a
+search begins in plain Python.
 """
 
 from __future__ import annotations
