@@ -93,11 +93,9 @@ def explore(
       that decides the same twice in a row is seen to decide once.
     - `sees`: the fields of a process that the claims read, as a value, so that they are asked less often. The search
       learns by itself which processes, journals and decisions they read.
-    - `engine`: "python", "numpy", or "auto": see `engine.select_engine`.
-    - `workers`: the most cores that a search with numpy uses; None: all. The verdict does not depend on it.
+    - `engine`: "python", "numpy", or "auto": see `engine.select_engine`. `workers`: the cores for numpy; None: all.
 
-    Nothing is searched yet: ask `.always(...)`, `.sometimes(...)`, `.quiescent(...)` or `.eventually(...)`.
-    Raises ValueError for a bound that makes no sense.
+    Nothing is searched until you ask a question such as `.always(...)`. Raises ValueError for an invalid bound.
     """
     kind: NetworkKind = network or cast.links.value
     skips = kind == "set" if skip_ignored is None else skip_ignored

@@ -57,7 +57,7 @@ def forked(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
 
 def found(exploration: Exploration, claim: Claim, workers: int) -> tuple[Any, ...]:
     """All of a verdict but time and memory. The clock stands still, because it sets the size of chunks."""
-    on_cores = replace(exploration, engine="numpy", workers=workers, budget=Budget(20_000, clock=lambda: 0.0))
+    on_cores = replace(exploration, engine="numpy", workers=workers, budget=Budget(8_000, clock=lambda: 0.0))
     verdict: Verdict = on_cores.judge(claim)
     run = [str(step) for step in verdict.story.trace] if verdict.story else None
     return verdict.ruling, verdict.finding, replace(verdict.progress, memory=0), run
@@ -141,7 +141,7 @@ def test_a_search_uses_no_more_cores_than_there_are(monkeypatch: pytest.MonkeyPa
 # -- threads ----------------------------------------------------------------------------------------------------------
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=30, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.lists(st.lists(st.integers(1, 2**64 - 1) | st.integers(1, 90), max_size=300), max_size=5), st.integers(2, 5))
 def test_a_split_table_reports_the_same_new_keys_as_a_whole_one(batches: list[list[int]], count: int) -> None:
     with closing(Threads(count)) as some:

@@ -24,8 +24,8 @@ from consensus_lab.net.ports import Ports
 from consensus_lab.net.tcp_bus import Network, TcpBus
 from consensus_lab.sim import Choice, Crash, Recover, Reset, Submit, Sync, World
 from consensus_lab.sim.machine import Machine
+from consensus_lab.sim.seeded import NEVER, Seeded
 from consensus_lab.sim.seeded import Event as Due
-from consensus_lab.sim.seeded import Seeded
 from consensus_lab.sim.world import Pick
 from tests.patience import PATIENCE
 
@@ -91,12 +91,12 @@ class Reluctant(Seeded):
         self._begin()  # what is held may have changed
         return super().pick(world)
 
-    def _next_of(self, address: str, machine: Machine, place: int) -> Due | None:
+    def _next_of(self, address: str, machine: Machine, place: int) -> Due:
         event = super()._next_of(address, machine, place)
-        if event is None or isinstance(event[-1], Recover):
-            return None
+        if isinstance(event[-1], Recover):
+            return NEVER
         if isinstance(event[-1], Sync) and address in self.held:
-            return min((self._fires(address, armed, place) for armed in machine.timers), default=None)
+            return min((self._fires(address, armed, place) for armed in machine.timers), default=NEVER)
         return event
 
 
