@@ -57,7 +57,7 @@ def forked(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
 
 def found(exploration: Exploration, claim: Claim, workers: int) -> tuple[Any, ...]:
     """All of a verdict but time and memory. The clock stands still, because it sets the size of chunks."""
-    on_cores = replace(exploration, engine="numpy", workers=workers, budget=Budget(8_000, clock=lambda: 0.0))
+    on_cores = replace(exploration, engine="numpy", workers=workers, budget=Budget(20_000, clock=lambda: 0.0))
     verdict: Verdict = on_cores.judge(claim)
     run = [str(step) for step in verdict.story.trace] if verdict.story else None
     return verdict.ruling, verdict.finding, replace(verdict.progress, memory=0), run
