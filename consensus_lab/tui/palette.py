@@ -14,13 +14,15 @@ from textual.css.query import NoMatches
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.tui.keys import BUILT_IN, every_key
-from consensus_lab.tui.screens.dialog import AnsweredOnce
+from consensus_lab.tui.screens.dialog import AnsweredOnce, close_dialogs
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
 
 Command = tuple[str, str, Callable[[], Any]]
 """(what is searched, a line of help, what it does)."""
+LOOKS = ("next_theme", "picture")
+"""The actions that are about the look of the screen, so that they apply to an open dialog, too."""
 
 
 class Palette(AnsweredOnce, CommandPalette):
@@ -60,19 +62,31 @@ class SteppingCommands(Provider):
     def _actions(self) -> Iterator[Command]:
         for key in every_key():
             if key.action not in BUILT_IN:
-                yield tr(key.does), tr("key {shown}", shown=key.shown), partial(self.app.run_action, key.action)
+                run = partial(self.app.run_action, key.action)
+                yield tr(key.does), tr("key {shown}", shown=key.shown), run if key.action in LOOKS else self._alone(run)
 
     def _choices(self) -> Iterator[Command]:
         for choice in self.stepping.model.world.choices():
-            yield str(choice), tr("make this happen now"), partial(self.stepping.take, choice)
+            yield str(choice), tr("make this happen now"), self._alone(partial(self.stepping.take, choice))
 
     def _scenarios(self) -> Iterator[Command]:
         for name in scenario_files():
-            yield tr("open {name}", name=name), tr("open this scenario"), partial(self.stepping.open, name)
+            run = self._alone(partial(self.stepping.open, name))
+            yield tr("open {name}", name=name), tr("open this scenario"), run
 
     def _themes(self) -> Iterator[Command]:
         for name in self.app.available_themes:
             yield tr("theme {name}", name=name), tr("change the colours"), partial(setattr, self.app, "theme", name)
+
+    def _alone(self, run: Callable[[], Any]) -> Callable[[], Any]:
+        """The same command, which first closes the dialogs: they ask about a run or a step that it may replace."""
+        app = self.stepping
+
+        def close_and_run() -> Any:
+            close_dialogs(above=app.stepping)
+            return run()
+
+        return close_and_run
 
 
 def once(run: Callable[[], Any]) -> Callable[[], Any]:

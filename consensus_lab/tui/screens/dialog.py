@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar, cast
 
 from rich.padding import Padding
 from rich.text import Text
@@ -12,7 +12,7 @@ from textual.app import ComposeResult
 from textual.await_complete import AwaitComplete
 from textual.binding import Binding
 from textual.containers import Vertical
-from textual.screen import ModalScreen
+from textual.screen import ModalScreen, Screen
 from textual.widgets import Input, OptionList, Static
 from textual.widgets.option_list import Option
 
@@ -47,8 +47,17 @@ class AnsweredOnce:
         if self._answered:
             return AwaitComplete()
         self._answered = True
+        close_dialogs(above=cast("Screen[Any]", self))  # Textual closes the top screen, whichever was answered
         closing: AwaitComplete = super().dismiss(result)  # type: ignore[misc]
         return closing
+
+
+def close_dialogs(above: Screen[Any]) -> None:
+    """Close the dialogs above this screen without an answer. An answer that is still on its way does not count."""
+    app = above.app
+    while app.screen is not above and isinstance(app.screen, AnsweredOnce):
+        app.screen._answered = True
+        app.pop_screen()
 
 
 class Dialog(AnsweredOnce, ModalScreen[Any], Generic[Answer]):

@@ -1,0 +1,57 @@
+"""The command palette opens over a dialog, and its command may change what that dialog asks about."""
+
+from __future__ import annotations
+
+import pytest
+
+from consensus_lab.tui.palette import Palette, SteppingCommands
+from consensus_lab.tui.screens.fields import FieldsDialog
+from tests.tui.screens import do, on_screen, running, scenario
+
+
+async def choose(app, pilot, name: str) -> None:
+    """Do what the palette does with the entry of this name."""
+    hits = [hit async for hit in SteppingCommands(app.screen).search(name)]
+    app.call_later(next(hit for hit in hits if hit.text == name).command)
+    await do(app, pilot)
+
+
+@pytest.mark.parametrize("dialog", ["fields", "partition", "branches"])
+@pytest.mark.parametrize("command", ["open paxos/duel", "take the step that comes next"])
+@on_screen
+async def test_a_command_closes_the_dialog_and_a_late_answer_does_nothing(dialog: str, command: str) -> None:
+    async with running(scenario(), (80, 24)) as (app, pilot):
+        await do(app, pilot, dialog)
+        asking = app.screen
+        await choose(app, pilot, command)
+        assert app.screen is app.stepping
+        assert (app.model.session.name, app.model.session.cursor) in {("paxos/duel", 0), (scenario().name, 1)}
+        asking.dismiss({"coordinator": []})
+        await do(app, pilot)
+        assert app.screen is app.stepping
+        assert not app.model.fields.chosen
+
+
+@pytest.mark.parametrize("command", ["theme nord", "save a picture of the screen (SVG) in this folder"])
+@on_screen
+async def test_themes_and_pictures_leave_the_dialog_open(command: str, tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    async with running(scenario(), (80, 24)) as (app, pilot):
+        theme = app.theme
+        await do(app, pilot, "fields")
+        await choose(app, pilot, command)
+        assert isinstance(app.screen, FieldsDialog)
+        assert app.theme != theme or list(tmp_path.glob("*.svg"))
+
+
+@on_screen
+async def test_a_dialog_that_is_answered_below_the_palette_closes() -> None:
+    async with running(scenario(), (80, 24)) as (app, pilot):
+        await do(app, pilot, "ask_step")
+        asking = app.screen
+        await do(app, pilot, "command_palette")
+        assert isinstance(app.screen, Palette)
+        asking.dismiss(2)  # Enter was pressed first, but the palette's key has priority
+        await do(app, pilot)
+        assert app.screen is app.stepping
+        assert app.model.session.cursor == 2
