@@ -62,6 +62,10 @@ class NodeMemo(dict[int, Adding]):
         """The smallest part of what is seen that has the same moves. By default everything may matter."""
         return seen
 
+    def of_essence(self, essence: int) -> Adding:
+        """The additions for a part that `essence` has returned."""
+        return self[essence]
+
 
 class Memo(NodeMemo):
     """Calls `moves` for each new part. Only this kind knows late timers."""
@@ -111,17 +115,30 @@ class PerMessageMemo(NodeMemo):
     differ only in old messages share an entry.
     """
 
-    def __init__(self, upon: Memo, anyhow: Memo, loose: Callable[[int], int], each: Callable[[int], list[int]]) -> None:
+    def __init__(self, upon: Memo, anyhow: Memo, loose: Callable[[int], int], first: Callable[[int], int]) -> None:
         super().__init__()
         self._upon = upon  # moves when a single message is waiting
         self._anyhow = anyhow  # moves when no message is waiting
         self._loose = loose  # the waiting messages, as part of what is seen
-        self._each = each  # splits them into single messages
+        self._first = first  # the first of several messages
         self._handled: dict[int, tuple[int, int]] = {}  # by the rest: messages tried, and those that cause a move
-        self._essential = JointMemo(self._parts)
+        self._essential: dict[int, Adding] = {}
 
     def __missing__(self, seen: int) -> Adding:
-        adding = self[seen] = self._essential[self.essence(seen)]
+        adding = self[seen] = self.of_essence(self.essence(seen))
+        return adding
+
+    def of_essence(self, essence: int) -> Adding:
+        """Put together from the moves for the first message and those for all others, which are mostly known."""
+        known, waiting = self._essential, self._loose(essence)
+        besides, firsts = essence ^ waiting, []
+        while waiting and besides | waiting not in known:
+            firsts.append(self._first(waiting))
+            waiting ^= firsts[-1]
+        adding = known[besides | waiting] if waiting else self._anyhow[besides]
+        for message in reversed(firsts):
+            more, waiting = self._upon[besides | message], waiting | message
+            adding = known[besides | waiting] = more[0] + adding[0], more[1] + adding[1], more[2] + adding[2]
         return adding
 
     def essence(self, seen: int) -> int:
@@ -129,15 +146,13 @@ class PerMessageMemo(NodeMemo):
         waiting = self._loose(seen)
         besides = seen ^ waiting
         tried, handled = self._handled.get(besides, (0, 0))
-        if waiting & ~tried:
-            handled |= sum(message for message in self._each(waiting & ~tried) if self._upon[besides | message][0])
-            self._handled[besides] = tried | waiting, handled
+        untried = waiting & ~tried
+        while untried:
+            message = self._first(untried)
+            untried, tried = untried ^ message, tried | message
+            handled |= message if self._upon[besides | message][0] else 0
+            self._handled[besides] = tried, handled
         return besides | waiting & handled
-
-    def _parts(self, seen: int) -> list[tuple[NodeMemo, int]]:
-        waiting = self._loose(seen)
-        besides = seen ^ waiting
-        return [*[(self._upon, besides | message) for message in self._each(waiting)], (self._anyhow, besides)]
 
 
 Pattern = tuple[int, tuple[ConnectionChanges, ...], tuple[int, ...]]

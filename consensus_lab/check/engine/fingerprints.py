@@ -20,9 +20,7 @@ def fingerprint(number: int) -> int:
 
 
 def plus(one: Keys, other: Keys) -> Keys:
-    """The fingerprints of the sums."""
-    sums = one + other
-    within: Keys = np.minimum(
-        sums, sums - np.uint64(PRIME)
-    )  # where the subtraction goes below 0, it wraps to a larger number
-    return within
+    """The fingerprints of the sums. Overwrites both arrays, because new ones would not be in the cache."""
+    one += other
+    np.subtract(one, np.uint64(PRIME), out=other)  # where this goes below 0, it wraps to a larger number
+    return np.minimum(one, other, out=one)

@@ -44,11 +44,13 @@ class KeyTable:
 
     def add(self, keys: Keys) -> Rows:
         """Insert the keys. Return the indices of the new ones, in order, without duplicates."""
-        self.make_room(self.count + len(keys))
-        starts = range(0, max(len(keys), 1), AT_ONCE)
-        fresh = np.concatenate([self._put(keys[start : start + AT_ONCE]) + start for start in starts])
-        self.count += len(fresh)
-        return fresh
+        fresh = []
+        for start in range(0, max(len(keys), 1), AT_ONCE):
+            batch = keys[start : start + AT_ONCE]
+            self.make_room(self.count + len(batch))  # not for all keys at once: most of them are known
+            fresh.append(self._put(batch) + start)
+            self.count += len(fresh[-1])
+        return np.concatenate(fresh)
 
     def make_room(self, count: int) -> None:
         """Grow if this many keys do not fit. A small table grows more at a time, so keys are moved less often."""
@@ -67,7 +69,9 @@ class KeyTable:
         return places
 
     def _home(self, keys: Keys) -> Rows:
-        return ((keys * MIXING) >> self._shift).view(np.intp)
+        mixed = keys * MIXING
+        mixed >>= self._shift
+        return mixed.view(np.intp)
 
     def _next(self, places: Rows, further: int) -> Rows:
         return (places + further) & (len(self.keys) - 1)
@@ -83,11 +87,12 @@ class KeyTable:
         fresh = np.zeros(len(keys), np.bool_)
         left, places, further = None, self._home(keys), 1
         while len(keys):
-            there = self.keys.take(places)
-            free = np.flatnonzero(there == 0)
+            there = self.keys.take(places, mode="clip")
+            free = np.flatnonzero(there == 0)[::-1].copy()
             if len(free):
-                winners = self._take(places.take(free), free)
-                self.keys[places.take(free)] = there[free] = keys.take(winners)
+                wanted = places.take(free)
+                winners = self._take(wanted, free)
+                self.keys[wanted] = there[free] = keys.take(winners)
                 fresh[winners if left is None else left.take(winners)] = True
             astray = np.flatnonzero(there != keys)
             left, keys = astray if left is None else left.take(astray), keys.take(astray)
@@ -95,12 +100,12 @@ class KeyTable:
         return np.flatnonzero(fresh)
 
     def _take(self, places: Rows, wanting: Rows) -> Rows:
-        """Several keys may want the same free place. Each writes its index there; the first one writes last, and wins.
+        """Several keys may want the same free place. Each writes its index there, and the last one to write wins.
 
-        So of equal keys the first is the new one, however they are cut into batches.
+        `wanting` is in falling order. So of equal keys the first is the new one, however they are cut into batches.
         """
         indices = self.keys.view(np.intp)
-        indices[places[::-1]] = wanting[::-1]
+        indices[places] = wanting
         return indices.take(places)
 
     def _grow(self, bits: int) -> None:
@@ -108,7 +113,16 @@ class KeyTable:
         self._make(bits)
         for start in range(0, len(old), AT_ONCE):
             part = old[start : start + AT_ONCE]
-            self._put(part.take(np.flatnonzero(part != 0)))
+            self._put_new(part.take(np.flatnonzero(part != 0)))
+
+    def _put_new(self, keys: Keys) -> None:
+        """Insert keys that are all new and all different, which needs less work."""
+        places, further = self._home(keys), 1
+        while len(keys):
+            there = self.keys.take(places)
+            self.keys[places] = np.where(there == 0, keys, there)
+            astray = np.flatnonzero(self.keys.take(places) != keys)
+            keys, places, further = keys.take(astray), self._next(places.take(astray), further), further + 1
 
 
 class KeyMap(KeyTable):
@@ -130,7 +144,9 @@ class KeyMap(KeyTable):
 
     def set(self, keys: Keys, values: Numbers) -> None:
         """Set the numbers of new keys, which must be distinct."""
-        self.add(keys)
+        self.make_room(self.count + len(keys))
+        self._put_new(keys)
+        self.count += len(keys)
         self.values[self.places(keys)] = values
 
 
@@ -163,10 +179,10 @@ class SplitKeyTable:
             return [self._tables[0].add(piece.keys[0]) for piece in pieces]
         fresh = [np.zeros(sum(map(len, piece.keys)), np.bool_) for piece in pieces]
         total = sum(map(len, fresh))
-        share = max(table.count for table in self._tables) + total // len(self._tables)  # all grow at the same time
+        share = max(table.count for table in self._tables) + min(total // len(self._tables), AT_ONCE)
 
         def add_own(number: int) -> None:
-            self._tables[number].make_room(share)
+            self._tables[number].make_room(share)  # so that all grow at the same time
             for piece, new in zip(pieces, fresh, strict=True):
                 new[piece.indices[number].take(self._tables[number].add(piece.keys[number]))] = True
 
@@ -176,5 +192,6 @@ class SplitKeyTable:
 
 def paired(one: Numbers, other: Numbers) -> Keys:
     """A key for each pair of non-negative numbers."""
-    pair = (one.astype(np.uint64) << np.uint64(32)) | (other.astype(np.uint64) + np.uint64(1))
-    return np.asarray(pair, np.uint64)
+    pairs = np.empty((len(one), 2), np.int32)
+    pairs[:, 0], pairs[:, 1] = other + 1, one
+    return pairs.view(np.uint64).ravel()

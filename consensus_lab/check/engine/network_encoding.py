@@ -137,14 +137,9 @@ class Bag:
         """The waiting messages from other nodes, as part of what a node sees."""
         return seen & self._from_others[node]
 
-    def each(self, waiting: int) -> list[int]:
-        """These messages one by one."""
-        found = []
-        while waiting:
-            message = waiting & self._packet_at_bit[(waiting & -waiting).bit_length() - 1][1]
-            waiting ^= message
-            found.append(message)
-        return found
+    def first(self, waiting: int) -> int:
+        """The copies of the first of these messages."""
+        return waiting & self._packet_at_bit[(waiting & -waiting).bit_length() - 1][1]
 
     def only(self, node: int, seen: int) -> Packet:
         """The one waiting message from another node."""

@@ -9,10 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.fingerprints import fingerprint, plus
+from consensus_lab.check.engine.fingerprints import fingerprint
 from consensus_lab.check.engine.hash_tables import MIXING, UNKNOWN, KeyMap, Keys, Numbers, Rows
 from consensus_lab.check.engine.helper_processes import Helpers
-from consensus_lab.check.engine.numpy_states import Columns, PartValues
+from consensus_lab.check.engine.numpy_states import Columns, GrowingArray, PartValues
 from consensus_lab.check.engine.packed_state import RESTING
 from consensus_lab.check.engine.threads import Threads
 
@@ -30,18 +30,26 @@ class VisibleParts:
         self._node = node
         self._parts = parts
         self._judge = judge
-        self._representatives: dict[int, int] = {}
+        self._ages = ages
+        self._known: dict[int, tuple[int, int, int]] = {}  # the three values below, by the part under the claim's mask
         self.shown: list[int] = []  # by the number of the part
-        self.keys = PartValues(self.shown, fingerprint, np.uint64)
-        self.ages = PartValues(self.shown, lambda shown: ages.setdefault((node, shown), -len(ages)))
+        self.keys, self.ages = GrowingArray(np.uint64), GrowingArray()
 
     def update(self) -> None:
         """Look at the parts that are new. This runs claims, so it belongs in the calling thread."""
-        known, mask = self._representatives, self._judge.mask
-        for part in self._parts[len(self.shown) :]:
-            if part & mask not in known:
-                known[part & mask] = self._judge.representative(part & mask, self._node)
-            self.shown.append(known[part & mask])
+        known, mask = self._known, self._judge.mask
+        new = [known.get(part & mask) or self._look_at(part & mask) for part in self._parts[len(self.shown) :]]
+        if new:
+            shown, keys, ages = zip(*new, strict=True)
+            self.shown += shown
+            self.keys.extend(keys)
+            self.ages.extend(ages)
+
+    def _look_at(self, visible: int) -> tuple[int, int, int]:
+        shown = self._judge.representative(visible, self._node)
+        age = self._ages.setdefault((self._node, shown), -len(self._ages))
+        found = self._known[visible] = shown, fingerprint(shown), age
+        return found
 
 
 class ClaimAnswers:
@@ -78,7 +86,7 @@ class ClaimAnswers:
         known = self._answers.setdefault(question, KeyMap())
         for visible in self._visible:
             visible.update()
-        looks = [visible.keys.all() for visible in self._visible]
+        looks = [visible.keys.array for visible in self._visible]
         resting = self._resting(columns)
         keys, answers = np.empty(len(resting), np.uint64), np.empty(len(resting), np.int32)
 
@@ -108,7 +116,7 @@ class ClaimAnswers:
         """A key for the visible part of each row. `looks` has a key for each part of each node."""
         keys: Keys = np.ones(len(resting), np.uint64)  # 0 is not a key
         for numbers, look in zip(columns, looks, strict=False):
-            keys = plus(keys, look.take(numbers))
+            keys += look.take(numbers)
         if self._columns.space.decision_order:
             keys += columns[-1].astype(np.uint64) * MIXING
         keys[resting] += RESTING_KEY
@@ -116,7 +124,7 @@ class ClaimAnswers:
 
     def _newest_first(self, columns: list[Numbers], rows: Rows) -> Rows:
         """Helpers begin at the end of a list of questions, and know only the local states that are older than they."""
-        ages = [visible.ages.of(numbers[rows]) for numbers, visible in zip(columns, self._visible, strict=False)]
+        ages = [visible.ages.array[numbers[rows]] for numbers, visible in zip(columns, self._visible, strict=False)]
         return rows.take(np.argsort(np.min(ages, 0), kind="stable"))
 
     def _helpers_for(self, question: Question) -> Helpers:

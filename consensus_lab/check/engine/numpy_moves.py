@@ -34,8 +34,8 @@ class MoveLists:
     """Lists of effects, end to end in one array. Each is the moves of a node that sees something, and has a number."""
 
     def __init__(self) -> None:
-        self._counts, self._starts, self._lengths = GrowingArray(), GrowingArray(), GrowingArray()  # by list
-        self._effects = GrowingArray()
+        self._counts, self._ends, self._lengths = (GrowingArray(np.intp) for _ in range(3))  # by list
+        self._effects = GrowingArray(np.intp)  # `take` would convert any other kind of index each time
         self.extend([(0, [])])  # number 0 is the empty list
 
     def __len__(self) -> int:
@@ -44,17 +44,17 @@ class MoveLists:
     def extend(self, lists: Sequence[tuple[int, list[int]]]) -> None:
         """Add lists: of each the number of moves, and the effects of those that have one."""
         lengths = np.array([len(effects) for _, effects in lists], np.int32)
-        self._starts.extend(self._effects.length + np.cumsum(lengths) - lengths)
+        self._ends.extend(self._effects.length + np.cumsum(lengths))
         self._lengths.extend(lengths)
         self._counts.extend([moves for moves, _ in lists])
         self._effects.extend([effect for _, effects in lists for effect in effects])
 
-    def moves(self, lists: Numbers) -> tuple[int, Rows, Numbers]:
+    def moves(self, lists: Rows) -> tuple[int, Rows, Rows]:
         """The number of moves in these lists; and for each move with an effect, its list's index and the effect."""
         lengths = self._lengths.array.take(lists)
-        ends = np.cumsum(lengths)
         which = np.repeat(np.arange(len(lists)), lengths)
-        places = np.arange(len(which)) + (self._starts.array.take(lists) - (ends - lengths)).take(which)
+        places = (self._ends.array.take(lists) - np.cumsum(lengths)).take(which)
+        places += np.arange(len(which))
         return int(self._counts.array.take(lists).sum()), which, self._effects.array.take(places)
 
 
@@ -100,10 +100,10 @@ class Moves(NamedTuple):
 
     number: int  # those without an effect included
     rows: Rows  # for each move with an effect: out of which row
-    effects: Numbers
+    effects: Rows
     fingerprints: Keys  # of the states that they lead to
 
-    def only(self, which: Rows) -> tuple[Rows, Numbers, Keys]:
+    def only(self, which: Rows) -> tuple[Rows, Rows, Keys]:
         """The rows, effects and fingerprints of some of the moves."""
         return self.rows.take(which), self.effects.take(which), self.fingerprints.take(which)
 
@@ -147,8 +147,10 @@ class MoveEffects:
         additions = self._fingerprints.all()
 
         def expand(part: slice) -> Moves:
-            number, which, effects = self._lists.moves(np.stack([lists[part] for lists in found], 1).ravel())
-            rows = which // len(found) + part.start
+            table = np.stack([lists[part] for lists in found], 1, dtype=np.intp)
+            number, rows, effects = self._lists.moves(table.ravel())
+            rows //= len(found)
+            rows += part.start
             return Moves(number, rows, effects, plus(before.take(rows), additions.take(effects)))
 
         if self.space.decision_order:  # it calls the user's `commute`, and numbers new orders
@@ -166,7 +168,7 @@ class MoveEffects:
         change = plus(self._had.of(later), self._lacks.of(earlier))
         moves.fingerprints[decided] = plus(moves.fingerprints[decided], change)
 
-    def after(self, columns: Sequence[Numbers], rows: Rows, effects: Numbers) -> list[Numbers]:
+    def after(self, columns: Sequence[Numbers], rows: Rows, effects: Rows) -> list[Numbers]:
         """The rows after these effects. Threads look up the known sums. New ones need Python, and so one thread."""
         additions = [added.all() for added in self._additions]
 
@@ -198,7 +200,7 @@ class MoveEffects:
 
     def _find(self, node: int, seen: int) -> tuple[int, list[int]]:
         known = self._plain[node]
-        moves, deltas, deciding = self.space.memos[node][seen]
+        moves, deltas, deciding = self.space.memos[node].of_essence(seen)
         effects = [known.get(delta) or self._number(seen, Effect(node, delta)) for delta in deltas]
         for decided in deciding:
             effects.append(self._number(seen, Effect(node, *decided)))

@@ -187,7 +187,8 @@ class LevelSearch(LimitedSearch):
         new = self._threads.map(lambda n: pieces[n][0].only(fresh[n]), range(len(pieces)), sum(map(len, fresh)))
         out_of, effects, fingerprints = map(np.concatenate, zip(*new, strict=True))
         columns = self.effects.after(level.columns, out_of, effects)
-        return self._within_copies(Level(columns, fingerprints, rows.take(out_of).astype(np.uint32), effects))
+        parents = rows.take(out_of).astype(np.uint32)
+        return self._within_copies(Level(columns, fingerprints, parents, effects.astype(np.int32)))
 
     def _within_copies(self, level: Level) -> Level:
         """Leave out the states with too many equal messages in flight."""

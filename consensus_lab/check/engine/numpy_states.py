@@ -56,7 +56,7 @@ class PartValues(Generic[Thing]):
         self._found.extend([self._find(part) for part in self._parts[self._found.length :]])
         return self._found.array
 
-    def of(self, numbers: Numbers) -> NDArray[Any]:
+    def of(self, numbers: Numbers | Rows) -> NDArray[Any]:
         """The values of these parts."""
         return self.all().take(numbers)
 

@@ -15,7 +15,7 @@ from typing import Literal, Protocol, TypeVar, get_args
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.search import INTERRUPT, Found, Progress, Search
+from consensus_lab.check.engine.search import INTERRUPT, Found, Progress, Search, uncollected
 from consensus_lab.check.engine.state_space import Space
 
 Engine = Literal["auto", "python", "numpy"]
@@ -95,7 +95,8 @@ def run(
 def _levels(
     space: Space, judge: ClaimEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None, workers: int
 ) -> Searching:
-    from consensus_lab.check.engine.numpy_search import LevelSearch  # the plain engine does without numpy
+    with uncollected():
+        from consensus_lab.check.engine.numpy_search import LevelSearch  # the plain engine does without numpy
 
     return LevelSearch(space, judge, budget, tell, roots, workers)
 

@@ -117,7 +117,7 @@ class Space:
         if isinstance(self.network, Queues):
             return PerConnectionMemo(node, self.network, partial(self._arrivals, node), partial(self._others, node))
         upon = Memo(partial(self._upon, node), late=False)
-        return PerMessageMemo(upon, whole, partial(self.network.loose, node), self.network.each)
+        return PerMessageMemo(upon, whole, partial(self.network.loose, node), self.network.first)
 
     def _upon(self, node: int, seen: int) -> Iterator[Move]:
         """The moves of a node that concern the one message from another node that is waiting for it."""
