@@ -1,21 +1,6 @@
 """The longer stories in the tests of lessons 03 to 05, in which a node must tell an old vote from a new one."""
 
 from consensus_lab.grading.prediction_stories import SLOTS_1_AND_3_ARE_CHOSEN
-from consensus_lab.mutants.multi_paxos.stories import RED_IS_PROPOSED
-
-ONE_VOTE_FOR_THE_FIRST = """
-    pause p2
-    submit p1 Propose
-    run until p1.state = PROPOSING
-    deliver p1 -> a1 Accept         # a1 votes in ballot 1.p1
-    drop p1 -> a2 Accept
-    drop p1 -> a3 Accept
-    crash p1
-    run for 0.1 s
-    pause a1
-    resume p2
-"""
-"""For Paxos with three acceptors."""
 
 TWO_OLD_VOTES_AND_A_NEW_ONE = """
     pause p2
@@ -42,39 +27,6 @@ TWO_OLD_VOTES_AND_A_NEW_ONE = """
     expect p1.chosen = blue
 """
 """For Paxos with five acceptors."""
-
-RED_IN_S3_AND_BLUE_CHOSEN = f"""
-    {RED_IS_PROPOSED}
-    deliver s1 -> s3 Accept             # s3 votes for red in ballot 1
-    drop s1 -> s2 Accept
-    sync s3
-    crash s1
-    drop s3 -> s1 Accepted
-    pause s3
-    recover s1
-    fire s2 LeaderSilent
-    sync s2
-    deliver s2 -> s2 Promise
-    deliver s2 -> s1 Prepare
-    sync s1
-    deliver s1 -> s2 Promise            # s2 leads, and nobody has reported a vote
-    submit c2 Call(Put(key=x, value=blue))
-    sync c2
-    deliver c2 -> s1 Request
-    deliver s1 -> c2 Redirect
-    deliver c2 -> s2 Request
-    deliver s2 -> s1 Accept
-    sync s1
-    sync s2
-    deliver s2 -> s2 Accepted
-    deliver s1 -> s2 Accepted           # s1 and s2 have voted for blue in ballot 2: it is chosen in slot 1
-    crash s2
-    resume s3
-    fire s3 LeaderSilent
-    sync s3
-    drop s3 -> s2 Prepare
-"""
-"""For Multi-Paxos with three servers."""
 
 TWO_BALLOTS_OF_ONE_NUMBER = """
     cut s1 -> s3                        # s3 never hears of ballot 1.s1

@@ -11,7 +11,8 @@ from consensus_lab.grading.exercise_checks import crash_at_every_point, script, 
 from consensus_lab.grading.prediction_stories import PAXOS_QUESTIONS
 from consensus_lab.grading.schedule_games import PAXOS
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.vote_stories import ONE_VOTE_FOR_THE_FIRST, TWO_OLD_VOTES_AND_A_NEW_ONE
+from consensus_lab.grading.vote_stories import TWO_OLD_VOTES_AND_A_NEW_ONE
+from consensus_lab.mutants.paxos.stories import ONE_VOTE_FOR_THE_FIRST
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.sim.conditions import ROUGH
 

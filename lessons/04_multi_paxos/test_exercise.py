@@ -22,9 +22,9 @@ from consensus_lab.grading.schedules import played
 from consensus_lab.grading.vote_stories import (
     A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,
     A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT,
-    RED_IN_S3_AND_BLUE_CHOSEN,
     THE_NEXT_LEADER_HEARS_OF_BOTH,
 )
+from consensus_lab.mutants.multi_paxos.stories import RED_IN_S3_AND_BLUE_CHOSEN
 from consensus_lab.protocols.multi_paxos import cast
 from consensus_lab.sim.conditions import STORMY
 

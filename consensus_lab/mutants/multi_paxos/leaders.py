@@ -13,6 +13,7 @@ from consensus_lab.mutants.multi_paxos.stories import (
     LOST,
     ONE_VOTE_OF_FIVE_BESIDE_ITS_OWN,
     RED,
+    RED_IN_S3_AND_BLUE_CHOSEN,
     RED_IS_PROPOSED,
     S2_TAKES_OVER,
     SLOT_2_REACHES_NO_SERVER,
@@ -34,35 +35,7 @@ from consensus_lab.protocols.multi_paxos.server import HEARTBEAT, Server
 
 
 RED_IN_ONE_LOG_BLUE_CHOSEN = f"""
-    {RED_IS_PROPOSED}
-    deliver s1 -> s3 Accept
-    drop s1 -> s2 Accept
-    sync s3
-    crash s1
-    drop s3 -> s1 Accepted
-    pause s3
-    recover s1
-    fire s2 LeaderSilent
-    sync s2
-    deliver s2 -> s2 Promise
-    deliver s2 -> s1 Prepare
-    sync s1
-    deliver s1 -> s2 Promise
-    submit c2 Call(Put(key=x, value=blue))
-    sync c2
-    deliver c2 -> s1 Request
-    deliver s1 -> c2 Redirect
-    deliver c2 -> s2 Request
-    deliver s2 -> s1 Accept
-    sync s1
-    sync s2
-    deliver s2 -> s2 Accepted
-    deliver s1 -> s2 Accepted
-    crash s2
-    resume s3
-    fire s3 LeaderSilent
-    sync s3
-    drop s3 -> s2 Prepare
+    {RED_IN_S3_AND_BLUE_CHOSEN}
     deliver s3 -> s3 Promise
     deliver s3 -> s1 Prepare
     run for 3 s

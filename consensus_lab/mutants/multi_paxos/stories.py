@@ -13,6 +13,37 @@ RED_IS_PROPOSED = f"""
     sync c1
     deliver c1 -> s1 Request
 """
+RED_IN_S3_AND_BLUE_CHOSEN = f"""
+    {RED_IS_PROPOSED}
+    deliver s1 -> s3 Accept             # s3 votes for red in ballot 1
+    drop s1 -> s2 Accept
+    sync s3
+    crash s1
+    drop s3 -> s1 Accepted
+    pause s3
+    recover s1
+    fire s2 LeaderSilent
+    sync s2
+    deliver s2 -> s2 Promise
+    deliver s2 -> s1 Prepare
+    sync s1
+    deliver s1 -> s2 Promise            # s2 leads, and nobody has reported a vote
+    submit c2 Call(Put(key=x, value=blue))
+    sync c2
+    deliver c2 -> s1 Request
+    deliver s1 -> c2 Redirect
+    deliver c2 -> s2 Request
+    deliver s2 -> s1 Accept
+    sync s1
+    sync s2
+    deliver s2 -> s2 Accepted
+    deliver s1 -> s2 Accepted           # s1 and s2 have voted for blue in ballot 2: it is chosen in slot 1
+    crash s2
+    resume s3
+    fire s3 LeaderSilent
+    sync s3
+    drop s3 -> s2 Prepare
+"""
 SLOT_2_REACHES_NO_SERVER = f"""
     {RED_IS_PROPOSED}
     deliver s1 -> s2 Accept

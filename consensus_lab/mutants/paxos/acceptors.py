@@ -5,7 +5,7 @@ from __future__ import annotations
 from consensus_lab.kernel import Context
 from consensus_lab.mutants import Search, wrong
 from consensus_lab.mutants.paxos.claims import nobody_is_left_asking, nobody_is_surprised
-from consensus_lab.mutants.paxos.stories import P1_PROPOSES, RED_IS_CHOSEN
+from consensus_lab.mutants.paxos.stories import ONE_VOTE_FOR_THE_FIRST, P1_PROPOSES, RED_IS_CHOSEN
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.foresight import Answer, ForesightedAcceptor
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Prepare, Promise
@@ -232,14 +232,7 @@ class AcceptOnlyAbove(Acceptor):
 
 
 VOTES_ARE_SPLIT = f"""
-    {P1_PROPOSES}
-    deliver p1 -> a1 Accept
-    drop p1 -> a2 Accept
-    drop p1 -> a3 Accept
-    crash p1
-    run for 0.1 s
-    pause a1
-    resume p2
+    {ONE_VOTE_FOR_THE_FIRST}
     run until p2.state = PROPOSING
     deliver p2 -> a2 Accept
     drop p2 -> a3 Accept

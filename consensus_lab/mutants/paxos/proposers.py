@@ -7,7 +7,7 @@ from typing import Any
 from consensus_lab.kernel import Context
 from consensus_lab.mutants import Search, equivalent, up_to, wrong
 from consensus_lab.mutants.paxos.claims import nobody_is_left_asking
-from consensus_lab.mutants.paxos.stories import P1_PROPOSES, RED_IS_CHOSEN
+from consensus_lab.mutants.paxos.stories import ONE_VOTE_FOR_THE_FIRST, RED_IS_CHOSEN
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Promise, Round
 from consensus_lab.protocols.paxos.proposer import Proposer
 
@@ -26,14 +26,7 @@ class OwnValue(Proposer):
 
 
 THE_HIGHER_OF_TWO_VOTES = f"""
-    {P1_PROPOSES}
-    deliver p1 -> a1 Accept
-    drop p1 -> a2 Accept
-    drop p1 -> a3 Accept
-    crash p1
-    run for 0.1 s
-    pause a1
-    resume p2
+    {ONE_VOTE_FOR_THE_FIRST}
     run until l1 decided
     drop p2 -> a1 Accept
     resume a1

@@ -5,6 +5,16 @@ P1_PROPOSES = """
     submit p1 Propose
     run until p1.state = PROPOSING
 """
+ONE_VOTE_FOR_THE_FIRST = f"""
+    {P1_PROPOSES}
+    deliver p1 -> a1 Accept         # a1 votes in ballot 1.p1
+    drop p1 -> a2 Accept
+    drop p1 -> a3 Accept
+    crash p1
+    run for 0.1 s
+    pause a1
+    resume p2
+"""
 RED_IS_CHOSEN = """
     pause p2
     submit p1 Propose
