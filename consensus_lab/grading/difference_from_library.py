@@ -58,18 +58,18 @@ def told_in(message: str) -> list[str]:
     return lines[at : at + LINES]
 
 
-def first_difference(cast: Cast, steps: Sequence[WorldStep]) -> Difference | None:
+def first_difference(cast: Cast, steps: Sequence[WorldStep], raised: RuleFailed | None = None) -> Difference | None:
     """The first step of a cast that differs from the library's classes. None if there is none.
 
-    Also None if the cast has no class of a student.
+    Also None if the cast has no class of a student. `raised`: the failure of one more step.
     """
     reference = with_library_classes(cast)
     if reference is None:
         return None
-    world = World.of(reference)
+    world, count = World.of(reference), len(steps) + bool(raised and raised.pick)
     found = _difference_at_the_start(World.of(cast), world)
     if found:
-        return Difference(0, len(steps), "", "", *found)
+        return Difference(0, count, "", "", *found)
     for number, step in enumerate(steps, 1):
         try:
             there = world.step(step.choice, step.now)
@@ -81,8 +81,22 @@ def first_difference(cast: Cast, steps: Sequence[WorldStep]) -> Difference | Non
             found = _difference(step, there)
             world = there.world
         if found:
-            return Difference(number, len(steps), str(step.choice), step.rule, *found)
-    return None
+            return Difference(number, count, str(step.choice), step.rule, *found)
+    return _instead_of_raising(world, raised) if raised else None
+
+
+def _instead_of_raising(world: World, raised: RuleFailed) -> Difference | None:
+    """What the library does in this world in the step in which a student's rule raised."""
+    if raised.pick is None:
+        return None
+    try:
+        there = world.step(*raised.pick)
+    except (Impossible, RuleFailed):
+        return None
+    yours = tr("does not end") if raised.never_ends else tr("raises {kind}", kind=type(raised.__cause__).__name__)
+    changed = _differing_facts(world.processes, there.world.processes, raised.node)
+    theirs = changed[1] if changed and there.outcome == there.rule else there.outcome or NOTHING
+    return Difference(there.world.steps, there.world.steps, str(there.choice), raised.rule, yours, theirs)
 
 
 def with_library_classes(cast: Cast) -> Cast | None:

@@ -143,9 +143,8 @@ def raised(error: RuleFailed, finding: Finding) -> Finding:
     if isinstance(cause, MemoryError):
         return outgrown(cause, finding)
     kind = NeverEnds if error.never_ends else finding.kind
-    return replace(
-        finding.because(translated(str(error))), kind=kind, step=len(finding.steps) + 1 if finding.steps else None
-    )
+    step = len(finding.steps) + 1 if finding.steps else None
+    return replace(finding.because(translated(str(error))), kind=kind, step=step, raised=error)
 
 
 def outgrown(error: BaseException, finding: Finding) -> Finding:
@@ -302,7 +301,10 @@ class Run:
         if failed.is_endless:  # its last choice would take as long again
             finding = self._finding(tuple(steps_of(World.of(self.cast), Recorded(failed.picks[:-1]))))
             error = failed.error
-            return raised(error.failure, finding) if isinstance(error, RuleRaised) else outgrown(error, finding)
+            if not isinstance(error, RuleRaised):
+                return outgrown(error, finding)
+            error.failure.pick = failed.picks[-1]
+            return raised(error.failure, finding)
         try:
             found = Repeated(self.cast, self.picker, self.how, picks=failed.picks).refuted_by(eventually)
         except Impossible:

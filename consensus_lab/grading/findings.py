@@ -56,6 +56,7 @@ class Finding:
     rule: str = ""  # Class.method; empty: the method of the cast's class that is not the library's
     step: int | None = None  # the step that failed; None: the last one
     printed: Mapping[int, str] = field(default_factory=dict)  # by the number of the step
+    raised: RuleFailed | None = None  # what happened in the step after `steps`
 
     def refute(self) -> NoReturn:
         """Keep the trace, and raise with the whole message."""
@@ -83,7 +84,7 @@ class Finding:
             return
         yield from trail(self.steps)
         yield from self._printed()
-        difference = None if self.kind is NotWritten else first_difference(self.cast, self.steps)
+        difference = None if self.kind is NotWritten else first_difference(self.cast, self.steps, self.raised)
         yield from difference.lines() if difference else ()
         yield self._look(difference)
 
@@ -104,11 +105,9 @@ class Finding:
 
     def _look(self, difference: Difference | None) -> str:
         """The command that shows where it went wrong: at the first difference, if there is one."""
+        step = min(difference.step, len(self.steps)) if difference else len(self.steps)
         try:
-            return tr(
-                LOOK,
-                command=command(self.keep(), difference.step if difference else len(self.steps)),
-            )
+            return tr(LOOK, command=command(self.keep(), step))
         except (OSError, BadInput) as error:
             return translated(not_kept(error))
 

@@ -13,7 +13,7 @@ from consensus_lab.kernel.failure import TimeLimit, describe_failure
 
 if TYPE_CHECKING:
     from consensus_lab.sim.draft import Draft
-    from consensus_lab.sim.world import World
+    from consensus_lab.sim.world import Pick, World
 
 
 class Choice:
@@ -59,6 +59,8 @@ class RuleFailed(RuntimeError):
 
     The message names node, rule, message and exception.
     """
+
+    pick: Pick | None = None  # the step of a world in which it happened
 
     def __init__(self, node: Address, process: Process, rule: str, happening: str, error: BaseException) -> None:
         self.node = node

@@ -14,7 +14,7 @@ from consensus_lab.kernel import Address, Cast, Decision, Invariant, Node, Proce
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.trace import MICROSECOND, Step, Trace
 from consensus_lab.sim.append_only import Growing
-from consensus_lab.sim.choice import Choice, Impossible
+from consensus_lab.sim.choice import Choice, Impossible, RuleFailed
 from consensus_lab.sim.draft import Draft
 from consensus_lab.sim.faults import every_fault
 from consensus_lab.sim.machine import Machine
@@ -85,7 +85,11 @@ class World:
         if at is None:
             at = max(self.now + TICK, choice.earliest(self))
         draft = Draft(self, at if at > self.now else self.now)
-        choice.perform(draft)
+        try:
+            choice.perform(draft)
+        except RuleFailed as failure:
+            failure.pick = Pick(choice, at)
+            raise
         return self.finished(choice, draft)
 
     def finished(self, choice: Choice, draft: Draft) -> WorldStep:

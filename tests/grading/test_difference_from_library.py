@@ -3,8 +3,9 @@
 import pytest
 
 from consensus_lab.grading.difference_from_library import Difference, first_difference, told_in, with_library_classes
-from consensus_lab.grading.exercise_checks import Refuted, script
+from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.kernel import Context
+from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.mutants import Mutant, bank, protocols_with_bank
 from consensus_lab.mutants.two_phase_commit import (
     CommitsAtTheFirstYes,
@@ -72,6 +73,30 @@ def test_a_violation_shows_the_difference_before_the_command():
     assert lines[-4:-1] == told_in(str(refused.value))
     assert lines[-4].startswith("The first difference from the library: step ")
     assert lines[-2] == "library: count_vote"
+
+
+class Raising(Coordinator):
+    def count_vote(self, vote: object, ctx: Context) -> None:
+        raise KeyError("p1")
+
+
+class Endless(Coordinator):
+    def count_vote(self, vote: object, ctx: Context) -> None:
+        raise TimeLimit("its time is up")
+
+
+@pytest.mark.parametrize("check", [storm, lambda players: script(players, "submit coordinator Begin\nrun for 1 s")])
+@pytest.mark.parametrize(("kind", "told"), [(Raising, "raises KeyError"), (Endless, "does not end")])
+def test_a_rule_that_raises_is_shown_beside_what_the_library_does(check, kind: type, told: str):
+    with pytest.raises(Refuted) as refused:
+        check(cast(2, coordinator=kind))
+    where, here, library = told_in(str(refused.value))
+    step = len(refused.value.finding.steps) + 1
+    assert f"step {step} of {step}, 'deliver p" in where
+    assert where.endswith(", in count_vote.")
+    assert here == f"here:    {told}"
+    assert library.startswith("library: leaves votes = {p")
+    assert str(refused.value).endswith(f" {step - 1}"), "the screen opens at the last step that could be taken"
 
 
 MUTANTS = [(name, mutant) for name in protocols_with_bank() for mutant in bank(name)]
