@@ -223,8 +223,19 @@ def _json(value: Mapping[str, Any]) -> str:
     return json.dumps(value, indent=1, ensure_ascii=False) + "\n"
 
 
+CLASSROOM_BYTES = 96_000
+"""The reporter gets the result in base64 in one environment variable, and Linux starts no program with over 128 KiB."""
+
+
 def classroom(report: Report) -> str:
-    """The format that the reporter of GitHub Classroom reads, before it is encoded in base64."""
+    """The format that the reporter of GitHub Classroom reads, before it is encoded. Long messages are cut to fit."""
+    longest = max((len(result.message) for result in report.results), default=0)
+    while len((text := _classroom(report, longest)).encode(errors="replace")) > CLASSROOM_BYTES and longest:
+        longest = longest * 3 // 4
+    return text
+
+
+def _classroom(report: Report, longest: int) -> str:
     states = {"pass": "pass", "error": "error", "unjudged": "error"}
     status = {"unjudged": "error"}.get(report.status, report.status)
     tests = [
@@ -232,7 +243,7 @@ def classroom(report: Report) -> str:
             "name": f"{result.number} {result.title} {result.name}",
             "status": states.get(result.status, "fail"),
             "score": result.earned,
-            "message": result.message,
+            "message": result.message[:longest] + "…" * (len(result.message) > longest),
             "line_no": result.line,
         }
         for result in report.results

@@ -16,6 +16,7 @@ from click.testing import CliRunner
 from consensus_lab.cli import main
 from consensus_lab.grading.autograder import submission_in
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson
+from consensus_lab.grading.reports import Report, Result, classroom
 
 LESSON = find_lesson("05")
 HIDDEN = '''
@@ -96,6 +97,16 @@ def test_the_github_kit_has_a_workflow_that_grades_each_push(tmp_path: Path):
     assert told["max_score"] > 20
     assert {test["status"] for test in told["tests"]} == {"fail"}
     assert steps["Report"]["env"] == {"LESSON_RESULTS": "${{ steps.lesson.outputs.result }}"}
+
+
+@pytest.mark.parametrize("letter", ["a", "错", "\x07"])
+def test_the_result_for_github_fits_into_an_environment_variable(letter: str):
+    message = f"The rule fails.\n{letter * 5000}"
+    failed = Result("t", "it holds", "1.1", "Peer", "Why?", 1, 0, "", False, "fail", message, 0, "test.py", 1)
+    text = classroom(Report("05_election", "exercise.py", (failed,) * 60))
+    subprocess.run([sys.executable, "-c", ""], env={"LESSON_RESULTS": base64.b64encode(text.encode())}, check=True)
+    assert [test["message"][:15] for test in json.loads(text)["tests"]] == ["The rule fails."] * 60
+    assert json.loads(classroom(Report("05_election", "exercise.py", (failed,))))["tests"][0]["message"] == message
 
 
 def test_the_github_kit_brings_this_package_and_a_lesson_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
