@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.protocols.zab.messages import ZabState
 from consensus_lab.sim import Crash, Submit, World
@@ -15,6 +17,7 @@ from consensus_lab.zookeeper.opcodes import OpCode
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.records import ConnectRequest, ConnectResponse, CreateRequest, ReplyHeader, RequestHeader
 from consensus_lab.zookeeper.simulation.whole_servers import Hears, Says, whole_ensemble
+from consensus_lab.zookeeper.simulation.wire import frames_in
 
 MOST_STEPS = 20_000
 TIMEOUT = 10_000  # ms
@@ -40,13 +43,17 @@ class Talk:
         heard = self._say(server, encode(request))
         return decode(ConnectResponse, heard, 4) if heard else ConnectResponse(0, 0, 0, bytes(16), False)
 
-    def create(self, server: str, path: str, crashed: str = "") -> Code | None:
+    def create(self, server: str, path: str, crashed: str = "", *, after: Sequence[str] = ()) -> Code | None:
         """Create a node through the last connection. Returns the error, or None if there is no answer. If a server is
-        to be `crashed`, that happens before any other server hears of the request.
+        to be `crashed`, that happens before any other server hears of the request. The nodes `after` which it is
+        created are asked for in the same packet.
         """
-        request = CreateRequest(path, b"", OPEN_ACL_UNSAFE, 0)
-        heard = self._say(server, encode(RequestHeader(1, OpCode.create)) + encode(request), crashed)
-        return Code(decode(ReplyHeader, heard, 4).err) if heard else None
+        requests = [
+            encode(RequestHeader(xid, OpCode.create)) + encode(CreateRequest(each, b"", OPEN_ACL_UNSAFE, 0))
+            for xid, each in enumerate([*after, path], 1)
+        ]
+        replies = [decode(ReplyHeader, frame) for frame in frames_in(self._say(server, *requests, crashed=crashed))]
+        return Code(replies[-1].err) if len(replies) == len(requests) else None
 
     def close(self, server: str) -> None:
         """End the session of the last connection."""
@@ -56,9 +63,9 @@ class Talk:
         self.world = self.world.step(Crash(server)).world
         self.settle()
 
-    def _say(self, server: str, payload: bytes, crashed: str = "") -> bytes:
+    def _say(self, server: str, *payloads: bytes, crashed: str = "") -> bytes:
         before = len(self.world.answers)
-        self.world = self.world.step(Submit(server, Says(self.connections, framed(payload)))).world
+        self.world = self.world.step(Submit(server, Says(self.connections, b"".join(map(framed, payloads))))).world
         if crashed:
             self.world = self.world.step(Crash(crashed)).world
         self.settle()

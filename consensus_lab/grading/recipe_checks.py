@@ -65,7 +65,7 @@ def same_answers(kind: type, ask: Callable[[Any, Any], Any], questions: Iterable
     __tracebackhide__ = True
     library = next(base for base in kind.__mro__[1:] if base.__module__.startswith(LIBRARY))
     for question in questions:
-        expected = _answer(ask, library, question)
+        expected = _answer(ask, library, question, trusted=True)
         given = _answer(ask, kind, question)
         if given != expected:
             raise Refuted(
@@ -80,8 +80,10 @@ def same_answers(kind: type, ask: Callable[[Any, Any], Any], questions: Iterable
             )
 
 
-def _answer(ask: Callable[[Any, Any], Any], kind: type, question: Any) -> str:
-    """The result or the error, as text."""
+def _answer(ask: Callable[[Any, Any], Any], kind: type, question: Any, *, trusted: bool = False) -> str:
+    """The result or the error, as text. If a `trusted` class raises one of Python's own errors, the test is wrong, and
+    every class would get the same error.
+    """
     __tracebackhide__ = True
     try:
         return repr(ask(kind, question))
@@ -92,6 +94,8 @@ def _answer(ask: Callable[[Any, Any], Any], kind: type, question: Any) -> str:
             raise not_written(failed.__cause__, question) from None
         return str(failed)
     except Exception as error:
+        if trusted and type(error).__module__ == "builtins":
+            raise
         return " ".join([type(error).__name__, *map(str, error.args if isinstance(error, KeeperError) else ())])
 
 

@@ -3,6 +3,7 @@
 A script is a story with one step on each line. Clients send requests to the real ZooKeeper server, in which your class
 replaces one part. `same_answers` compares your rule with ZooKeeper's rule on the same questions. `every_schedule`
 searches all orders in which messages can arrive.
+`same_results` makes one call of your recipe while another client writes, and compares the result with the library's.
 """
 
 from itertools import product
@@ -12,14 +13,17 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule, same_answers
+from consensus_lab.grading.single_call import Case, same_results
 from consensus_lab.grading.zookeeper_stories import ZNODES
 from consensus_lab.zookeeper.acl_cache import ANYONE
 from consensus_lab.zookeeper.opcodes import Perms
 from consensus_lab.zookeeper.records import ACL, Id
 from consensus_lab.zookeeper.settings import Settings
+from consensus_lab.zookeeper.simulation.messages import Create, SetData
 
 points = pytest.mark.points
 NUMBERED = "submit c1 Create('/queue/n-', mode=CreateMode.PERSISTENT_SEQUENTIAL)"
+TEN_MORE = "\n".join([NUMBERED] * 10)
 ANN, BOB = Id("digest", "ann:secret"), Id("digest", "bob:secret")
 
 
@@ -41,6 +45,10 @@ class TestNumberingProcessor:
             {NUMBERED}
             run for 0.1 s
             expect c1.answer = '/queue/n-0000000000'
+            submit c1 SetData('/queue', data=b'no child')
+            {TEN_MORE}
+            run for 0.5 s
+            expect c1.answer = '/queue/n-0000000010'
         """
         script(clients(None, nodes=("/queue",), part=exercise.NumberingProcessor), story)
 
@@ -99,6 +107,16 @@ class TestIncrement:
         """
         script(clients(exercise.Increment, 5), story)
 
+    @points(1, rubric="safety")
+    def test_it_adds_the_amount_and_returns_the_new_total(self, exercise):
+        given = (Create("/counter", data=b"10"),)
+        faster = tuple(SetData("/counter", b"%d" % total) for total in range(20, 80, 10))
+        cases = [
+            Case("add 5 to 10", given),
+            Case("add 5 to 10, while another client adds 10 before each of your first six writes", given, faster),
+        ]
+        same_results(exercise.Increment, lambda kind, zk: kind(zk, "/counter").add(5), cases, data=["/counter"])
+
 
 class TestGuard:
     """A node has a list of permissions. May this client use the node?"""
@@ -118,7 +136,8 @@ class TestGuard:
 
     @points(2, rubric="safety")
     def test_it_gives_the_same_answers_as_zookeeper(self, exercise):
-        entries = [ACL(perms, id) for perms in (Perms.READ, Perms.READ | Perms.WRITE) for id in (ANN, BOB, ANYONE)]
+        given = (Perms.READ, Perms.READ | Perms.WRITE, Perms.ADMIN)
+        entries = [ACL(perms, id) for perms in given for id in (ANN, BOB, ANYONE)]
         lists = [(entry,) for entry in entries] + list(product(entries, repeat=2))
         asked = (Perms.READ, Perms.WRITE, Perms.READ | Perms.ADMIN)
         same_answers(

@@ -6,6 +6,7 @@ Others are made from solution.py by one small change.
 from solution import Guard, Increment, NumberingProcessor
 
 from consensus_lab.zookeeper.client import BadVersionError, again
+from consensus_lab.zookeeper.opcodes import Perms
 
 
 class CountsChildren(NumberingProcessor):
@@ -20,6 +21,13 @@ class NoZeros(NumberingProcessor):
 
     def numbered(self, path, parent):
         return f"{path}{parent.cversion}"
+
+
+class Hexadecimal(NumberingProcessor):
+    """writes the number in hexadecimal digits"""
+
+    def numbered(self, path, parent):
+        return f"{path}{parent.cversion:010x}"
 
 
 class Overwrites(Increment):
@@ -45,6 +53,34 @@ class OldValue(Increment):
                 continue
 
 
+class AlwaysOne(Increment):
+    """adds one, whatever the amount is"""
+
+    async def add(self, amount):
+        while True:
+            data, stat = await again(self.zk.get, self.path)
+            total = int(data or b"0") + 1
+            try:
+                await again(self.zk.set, self.path, str(total).encode(), stat.version)
+                return total
+            except BadVersionError:
+                continue
+
+
+class ReturnsOld(Increment):
+    """returns the value from before the addition"""
+
+    async def add(self, amount):
+        while True:
+            data, stat = await again(self.zk.get, self.path)
+            old = int(data or b"0")
+            try:
+                await again(self.zk.set, self.path, str(old + amount).encode(), stat.version)
+                return old
+            except BadVersionError:
+                continue
+
+
 class AddsUp(Guard):
     """combines the permissions of different entries"""
 
@@ -57,3 +93,9 @@ class MoreIsBetter(Guard):
 
     def grants(self, acl, perms, ids):
         return any(entry.perms >= perms and self.means(entry.id, ids) for entry in acl)
+
+
+class AdminAll(Guard):
+    """takes the permission to administer for all permissions"""
+    def grants(self, acl, perms, ids):
+        return any(entry.perms & (perms | Perms.ADMIN) and self.means(entry.id, ids) for entry in acl)

@@ -3,6 +3,7 @@
 A script is a story with one step on each line: clients send requests to the real ZooKeeper server, and your class
 replaces one part of the server or the client. `same_answers` compares your rule with ZooKeeper's rule on the same
 questions. `every_schedule` searches all orders in which messages can arrive.
+`same_results` makes one call of your recipe while another client writes, and compares the result with the library's.
 """
 
 from itertools import product
@@ -12,10 +13,12 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule, same_answers
+from consensus_lab.grading.single_call import Case, same_results
 from consensus_lab.grading.zookeeper_stories import WATCHED
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.errors import Code
 from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.zookeeper.simulation.messages import Create, SetData
 from consensus_lab.zookeeper.watches import Mode
 
 points = pytest.mark.points
@@ -77,6 +80,15 @@ class TestNewestFollower:
         """
         script(clients(exercise.NewestFollower), story)
 
+    @points(1, rubric="safety")
+    def test_it_returns_only_when_the_data_is_different(self, exercise):
+        again = Case(
+            "the known data is written again, and later other data",
+            given=(Create("/config", data=b"old"),),
+            then=((SetData("/config", b"old"),), (SetData("/config", b"new"),)),
+        )
+        same_results(exercise.NewestFollower, lambda kind, zk: kind(zk, "/config").newer(b"old"), [again])
+
 
 class TestPromises:
     """The server has answered a request that asked for a watch. Which watch has it set?"""
@@ -104,11 +116,13 @@ class TestPromises:
 
 
 def missed(kind, question):
-    """/a was written in transaction 5. The client has seen all transactions up to another number."""
+    """/a was written in transaction 5, and got a child in 6. The client has seen all up to another number."""
     path, seen = question
     tree = kind(digests=False)
     tree.create("/a", b"", None, 0, -1, 4, 0)
     tree.set_data("/a", b"new", 1, 5, 0)
+    tree.create("/a/child", b"", None, 0, -1, 6, 0)
+    tree.last_processed_zxid = 6
     return tree.missed(path, seen)
 
 

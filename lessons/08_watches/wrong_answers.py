@@ -61,6 +61,18 @@ class Polls(NewestFollower):
         return data
 
 
+class BelievesTheEvent(NewestFollower):
+    """returns after an event, even if the data is the same"""
+
+    async def newer(self, known):
+        changed = Watcher()
+        data, _ = await again(self.zk.get, self.path, watch=changed)
+        if data == known:
+            await changed
+            data, _ = await again(self.zk.get, self.path)
+        return data
+
+
 class AlwaysTells(RememberingTree):
     """does not check what the client has seen"""
 
@@ -73,3 +85,13 @@ class TellsNothing(RememberingTree):
 
     def missed(self, path, seen):
         return None if path in self.nodes else EventType.NodeDeleted
+
+
+class LooksAtChildren(RememberingTree):
+    """takes a new child for a change of the data"""
+
+    def missed(self, path, seen):
+        node = self.nodes.get(path)
+        if node is None:
+            return EventType.NodeDeleted
+        return EventType.NodeDataChanged if max(node.mzxid, node.pzxid) > seen else None

@@ -37,16 +37,16 @@ def ids(kind, server):
 
 
 def lives(kind, moments):
-    """Touch a session of four seconds at some times, and close it at another. What does `touch` return each time?"""
-    touches, closed = moments
+    """Touch a session with some timeout at some times, and close it at another. What does `touch` return each time?"""
+    timeout, touches, closed = moments
     tracker = kind(1000, 1, 0)
-    session = tracker.track(7, 4000, 0)
+    session = tracker.track(7, timeout, 0)
     said = []
     for now in range(0, 12_000, 1000):
         gone = [session.id for session in tracker.expired(now)]
         if now == closed:
             tracker.close(7)
-        said.append((gone, tracker.touch(7, 4000, now) if now in touches else None, session.expiry))
+        said.append((gone, tracker.touch(7, timeout, now) if now in touches else None, session.expiry))
     return said, tracker.touch(8, 4000, 0)
 
 
@@ -61,16 +61,16 @@ class TestSessionList:
     @points(2, rubric="safety")
     def test_the_same_sessions_continue_as_with_zookeeper(self, exercise):
         touches = [(1000,), (1000, 2000), (3000, 6000, 9000), (3000, 8000), (4000, 5000)]
-        same_answers(exercise.SessionList, lives, product(touches, [None, 2000, 4000]), rule="touch")
+        same_answers(exercise.SessionList, lives, product([4000, 6000], touches, [None, 2000, 4000]), rule="touch")
 
 
 def ends(kind, promise):
-    """The time at which a session expires. `promise` is the time of its start and its timeout."""
-    now, timeout = promise
-    tracker = SessionTracker(2000, 1, now)
-    tracker.expiry = kind(2000, now)
+    """The time at which a session expires. `promise` is the time of its start, its timeout, and the tick."""
+    now, timeout, tick = promise
+    tracker = SessionTracker(tick, 1, now)
+    tracker.expiry = kind(tick, now)
     tracker.create(timeout, now)
-    return next(time for time in range(0, 60_000, 500) if list(tracker.expired(time)))
+    return next((time for time in range(0, 60_000, 500) if list(tracker.expired(time))), "never")
 
 
 class TestBuckets:
@@ -78,7 +78,7 @@ class TestBuckets:
 
     @points(2, rubric="safety")
     def test_no_session_expires_too_early(self, exercise):
-        same_answers(exercise.Buckets, ends, product([0, 500, 2000, 3999], [4000, 5000, 10_000]))
+        same_answers(exercise.Buckets, ends, product([0, 500, 2000, 3999], [4000, 5000, 10_000], [2000, 3000]))
 
 
 def left(kind, session):
@@ -128,10 +128,10 @@ class TestForgettingTree:
 
 
 def due(kind, silence):
-    """What the client must do. `silence` is how long the client and the server have sent nothing, in seconds."""
-    said, heard = silence
+    """What the client must do. `silence`: the timeout, and how long client and server have sent nothing, in seconds."""
+    timeout, said, heard = silence
     cnxn = ClientCnxn(HostProvider([ServerAddress("zk", 2181)]), None)
-    cnxn.session = ClientSession(12_000, 1)
+    cnxn.session = ClientSession(timeout * 1000, 1)
     thread = kind(cnxn)
     thread.last_sent, thread.last_heard = 100.0 - said, 100.0 - heard
     return thread.due(100.0)
@@ -142,4 +142,5 @@ class TestWatchfulClient:
 
     @points(2, rubric="safety")
     def test_it_gives_the_same_answers_as_zookeeper(self, exercise):
-        same_answers(exercise.WatchfulClient, due, product([0, 1, 3.9, 4, 6, 8, 9], [0, 3, 4, 7.9, 8, 11, 12]))
+        silences = product([12, 6], [0, 1, 3.9, 4, 6, 8, 9], [0, 3, 4, 7.9, 8, 11, 12])
+        same_answers(exercise.WatchfulClient, due, silences)

@@ -30,6 +30,13 @@ class Down(Buckets):
         return time // self.tick * self.tick
 
 
+class FixedTick(Buckets):
+    """assumes that a tick is two seconds"""
+
+    def round_up(self, time):
+        return (time // 2000 + 1) * 2000
+
+
 class Wakes(SessionList):
     """continues a session that is being closed"""
 
@@ -37,6 +44,16 @@ class Wakes(SessionList):
         if id not in self.sessions:
             return False
         self.expiry.update(self.sessions[id], timeout, now)
+        return True
+
+
+class KeepsTimeout(SessionList):
+    """gives every session four seconds, whatever its timeout is"""
+    def touch(self, id, timeout, now):
+        session = self.sessions.get(id)
+        if session is None or session.closing:
+            return False
+        self.expiry.update(session, 4000, now)
         return True
 
 
@@ -67,3 +84,11 @@ class WaitsTooLong(WatchfulClient):
         if now - self.last_heard >= self.read_timeout * 3 / 2:
             return Due.ANOTHER_SERVER
         return Due.PING if now - self.last_sent >= self.read_timeout * 3 / 2 else Due.NOTHING
+
+
+class FixedSeconds(WatchfulClient):
+    """assumes that a session's timeout is twelve seconds"""
+    def due(self, now):
+        if now - self.last_heard >= 8:
+            return Due.ANOTHER_SERVER
+        return Due.PING if now - self.last_sent >= 4 else Due.NOTHING

@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.opcodes import OpCode
 from consensus_lab.zookeeper.recipes import locks
 from consensus_lab.zookeeper.simulation.claims import served
+from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
 
 points = pytest.mark.points
 SERVERS = [ServerAddress(name, 2181) for name in ("zk1", "zk2", "zk3")]
@@ -35,9 +36,10 @@ class TestForecast:
         foretold(exercise.Forecast(), LOST_CALLS[name])
 
 
-def tried(kind, connected):
-    """The servers that are tried, and where the client waits before. `connected` are the tries that succeed."""
-    hosts = kind(SERVERS)
+def tried(kind, ring):
+    """The servers that are tried, and where the client waits before. `ring`: how many there are, and the good tries."""
+    servers, connected = ring
+    hosts = kind(SERVERS[:servers])
     tries = []
     for number in range(10):
         server, waits = hosts.next()
@@ -52,7 +54,7 @@ class TestRing:
 
     @points(2, rubric="progress")
     def test_it_gives_the_same_answers_as_zookeeper(self, exercise):
-        same_answers(exercise.Ring, tried, [(), (0,), (1,), (0, 4), (2, 3, 7)])
+        same_answers(exercise.Ring, tried, product([3, 2], [(), (0,), (1,), (0, 4), (2, 3, 7)]))
 
 
 def seen(kind, read_only):
@@ -94,6 +96,17 @@ def whose(kind, xids):
     return [cnxn.answered(xid).xid for xid in xids], len(cnxn.pending_queue)
 
 
+def callers(kind, count):
+    """So many requests were sent, and the connection is lost. Return for each whether its caller is told."""
+    cnxn = kind(HostProvider(SERVERS), None)
+    packets = [Packet(OpCode.get_data, path="/same") for _ in range(count)]
+    for packet in packets:
+        packet.reply = PendingAnswer()
+    cnxn.pending_queue.extend(packets)
+    cnxn.disconnected()
+    return [packet.reply.done() for packet in packets]
+
+
 class TestPendingRequests:
     """Some requests were sent, and their callers wait. What ends their waiting?"""
 
@@ -129,6 +142,7 @@ class TestPendingRequests:
     def test_callers_get_an_error_and_can_continue(self, exercise):
         """clients get a lock in the end, whichever connections break"""
         storm(clients(locks.exclusive, part=exercise.PendingRequests), seeds=10, eventually=[served])
+        same_answers(exercise.PendingRequests, callers, [1, 3], rule="disconnected")
 
 
 class TestRootedClient:

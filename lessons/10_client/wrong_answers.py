@@ -19,6 +19,16 @@ class FromTheHead(Ring):
         return self.servers[self.current], False
 
 
+class ThreeServers(Ring):
+    """assumes that there are three servers"""
+    def next(self):
+        self.current = (self.current + 1) % 3
+        tried_all = self.current == self.last
+        if self.last == -1:
+            self.last = 0
+        return self.servers[self.current], tried_all
+
+
 class TellsFirst(GreetedClient):
     """calls the watchers before the session is stored"""
 
@@ -60,6 +70,17 @@ class FailsBeforeIt(PendingRequests):
     def disconnected(self):
         self.change(KeeperState.CONNECTING)
         for packet in self.pending_queue:
+            packet.fail(ConnectionLoss(packet.path))
+
+
+class FailsTheFirst(PendingRequests):
+    """tells only the first caller"""
+
+    def disconnected(self):
+        lost = list(self.pending_queue)
+        self.pending_queue.clear()
+        self.change(KeeperState.CONNECTING)
+        for packet in lost[:1]:
             packet.fail(ConnectionLoss(packet.path))
 
 

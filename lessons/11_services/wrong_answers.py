@@ -5,7 +5,7 @@ Others are made from solution.py by one small change.
 
 from solution import FairBalancer, LastingInstance, OrderNumbers, WholeConfiguration
 
-from consensus_lab.zookeeper.client import SessionExpiredError, again
+from consensus_lab.zookeeper.client import BadVersionError, SessionExpiredError, again
 
 
 class ReadsAndWrites(OrderNumbers):
@@ -16,6 +16,12 @@ class ReadsAndWrites(OrderNumbers):
         total = int(data or b"0") + 1
         await again(self.zk.set, self.path, str(total).encode())
         return total
+
+
+class LastDigit(OrderNumbers):
+    """reads only the last digit of the number"""
+    async def next(self):
+        return int((await again(self.zk.create, f"{self.path}/id-", ephemeral=True, sequence=True))[-1])
 
 
 class OnlyOnce(LastingInstance):
@@ -39,6 +45,19 @@ class ForEver(LastingInstance):
             await self.zk.restart()
 
 
+class OnlyTwice(LastingInstance):
+    """registers again after the first expiry only"""
+
+    async def stay_registered(self):
+        await self.register()
+        try:
+            while True:
+                await self.zk.state_change()
+        except SessionExpiredError:
+            await self.zk.restart()
+        await self.register()
+
+
 class PointsFirst(WholeConfiguration):
     """changes the name before the new version is written"""
 
@@ -59,6 +78,41 @@ class BetweenTheParts(WholeConfiguration):
             await again(self.zk.set, self.path, folder.rpartition("/")[2].encode())
 
 
+class EphemeralParts(WholeConfiguration):
+    """writes parts that end with its session"""
+
+    async def publish(self, parts):
+        folder = await again(self.zk.create, f"{self.path}/version-", sequence=True)
+        for name, value in parts.items():
+            await again(self.zk.create, f"{folder}/{name}", value, ephemeral=True)
+        await again(self.zk.set, self.path, folder.rpartition("/")[2].encode())
+
+
+class OneFolder(WholeConfiguration):
+    """writes each version to the same folder"""
+    async def publish(self, parts):
+        folder = f"{self.path}/current"
+        if not await again(self.zk.exists, folder):
+            await again(self.zk.create, folder)
+        for name, value in parts.items():
+            if await again(self.zk.exists, f"{folder}/{name}"):
+                await again(self.zk.set, f"{folder}/{name}", value)
+            else:
+                await again(self.zk.create, f"{folder}/{name}", value)
+        await again(self.zk.set, self.path, b"current")
+
+
+class ValuesLater(WholeConfiguration):
+    """writes the values after it has changed the name"""
+    async def publish(self, parts):
+        folder = await again(self.zk.create, f"{self.path}/version-", sequence=True)
+        for name in parts:
+            await again(self.zk.create, f"{folder}/{name}")
+        await again(self.zk.set, self.path, folder.rpartition("/")[2].encode())
+        for name, value in parts.items():
+            await again(self.zk.set, f"{folder}/{name}", value)
+
+
 class NoVersion(FairBalancer):
     """writes the load without a version"""
 
@@ -69,3 +123,20 @@ class NoVersion(FairBalancer):
         name = min(loads, key=loads.get)
         await again(self.zk.set, f"{self.path}/{name}", str(loads[name] + 1).encode())
         return name
+
+
+class ComparesText(FairBalancer):
+    """compares the loads as text, so that 10 is less than 9"""
+
+    async def take(self):
+        while True:
+            loads = {}
+            for name in sorted(await again(self.zk.get_children, self.path)):
+                loads[name] = await again(self.zk.get, f"{self.path}/{name}")
+            name = min(loads, key=lambda name: loads[name][0])
+            data, stat = loads[name]
+            try:
+                await again(self.zk.set, f"{self.path}/{name}", str(int(data) + 1).encode(), stat.version)
+                return name
+            except BadVersionError:
+                continue

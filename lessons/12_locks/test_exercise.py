@@ -4,6 +4,7 @@ Several clients run your lock on the real ZooKeeper server, in a simulation. `ev
 which messages can arrive. It fails if two clients hold the lock at the same time, or if a client waits for ever.
 `storm` runs the lock while connections break, and clients and the server crash. `shares_lock` starts a real server, and
 another client on it uses kazoo's lock.
+`same_results` makes one call of your recipe while another client writes, and compares the result with the library's.
 """
 
 import pytest
@@ -12,12 +13,21 @@ from consensus_lab.grading.beside_kazoo import shares_lock
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, events_heard, every_schedule
+from consensus_lab.grading.single_call import Case, Lost, same_results
 from consensus_lab.grading.zookeeper_stories import LOCKS
+from consensus_lab.zookeeper.opcodes import CreateMode
 from consensus_lab.zookeeper.recipes.locks import write_alone
 from consensus_lab.zookeeper.simulation.claims import served
+from consensus_lab.zookeeper.simulation.messages import Create, Delete
 
 points = pytest.mark.points
 SEEDS = 25
+IN_LINE = Create("/lock/c2__lock__", CreateMode.EPHEMERAL_SEQUENTIAL)
+
+
+async def acquire(kind, zk):
+    """Take the lock, and return the number of its node."""
+    return await kind(zk, "/lock").__aenter__()
 
 
 class TestExclusiveLock:
@@ -30,6 +40,12 @@ class TestExclusiveLock:
     @points(1, rubric="safety")
     def test_the_lock_works_when_a_session_expires_at_any_moment(self, exercise):
         every_schedule(exercise.ExclusiveLock, 2, expiries=1)
+        gap = Case(
+            "node 0 holds the lock, node 1 has given up, and later node 0 is deleted",
+            given=(Create("/lock"), IN_LINE, IN_LINE, Delete("/lock/c2__lock__0000000001")),
+            then=((Delete("/lock/c2__lock__0000000000"),),),
+        )
+        same_results(exercise.ExclusiveLock, acquire, [gap], rule="before")
 
     @points(2, rubric="cost")
     def test_each_release_wakes_one_client(self, exercise):
@@ -115,6 +131,9 @@ class TestSturdyLock:
             expect c1.recipe_ended = done
         """
         script(clients(exercise.SturdyLock), story)
+        lost = (Lost.REQUEST, Lost.REQUEST, Lost.ANSWER)
+        thrice = Case("your request is lost twice, and then its answer", (Create("/lock"),), lost)
+        same_results(exercise.SturdyLock, acquire, [thrice])
 
     @points(2, rubric="storm")
     def test_the_lock_works_with_random_faults(self, exercise):

@@ -51,6 +51,14 @@ class WatchesParent(ExclusiveLock):
             await changed
 
 
+class NumberBefore(ExclusiveLock):
+    """looks only for the number directly below its own, which may be gone"""
+
+    async def before(self):
+        names = await again(self.zk.get_children, self.path)
+        return next((name for name in names if number(name) == number(self.mine) - 1), None)
+
+
 class Nearest(SharedLock):
     """waits for readers, too"""
 
@@ -79,3 +87,18 @@ class FormerLife(SturdyLock):
                 for name in await again(self.zk.get_children, self.path):
                     if name.startswith(prefix):
                         return name
+
+
+class LooksOnce(SturdyLock):
+    """expects only one lost answer"""
+
+    async def stand_in_line(self):
+        prefix = f"{self.zk.me}{self.name}"
+        try:
+            path = await self.zk.create(f"{self.path}/{prefix}", ephemeral=True, sequence=True)
+        except ConnectionLoss:
+            for name in await again(self.zk.get_children, self.path):
+                if name.startswith(prefix):
+                    return name
+            path = await again(self.zk.create, f"{self.path}/{prefix}", ephemeral=True, sequence=True)
+        return path.rpartition("/")[2]

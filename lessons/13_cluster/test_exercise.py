@@ -3,6 +3,7 @@
 Clients run your recipes on the real ZooKeeper server, in a simulation. A script is a story with one step on each line.
 `every_schedule` searches all orders in which messages can arrive. It fails if an assertion in a recipe is false, or if
 a client waits for ever. `shares_election` starts a real server, and another client on it uses kazoo's election.
+`same_results` makes one call of your recipe while another client writes, and compares the result with the library's.
 """
 
 import pytest
@@ -11,7 +12,9 @@ from consensus_lab.grading.beside_kazoo import shares_election
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule
+from consensus_lab.grading.single_call import Case, same_results
 from consensus_lab.grading.zookeeper_stories import MASTERS
+from consensus_lab.zookeeper.simulation.messages import Create, SetData
 
 points = pytest.mark.points
 
@@ -25,12 +28,31 @@ class TestForecast:
         foretold(exercise.Forecast(), MASTERS[name])
 
 
+async def joined_and_left(kind, zk):
+    """The changes for a client that knows ann and bob."""
+    return [sorted(names) for names in await kind(zk, "/party").changes(frozenset({"ann", "bob"}))]
+
+
 class TestAttentiveParty:
     """Machines start and stop. Who has joined, and who has left?"""
 
     @points(3, rubric="safety")
     def test_no_change_is_missed_in_any_order(self, exercise):
         every_schedule(exercise.AttentiveParty, 2)
+        members = (Create("/party"), Create("/party/1__party__", data=b"bob"), Create("/party/2__party__", data=b"eve"))
+        replaced = Case("you know ann and bob, and the members are bob and eve", members)
+        same_results(exercise.AttentiveParty, joined_and_left, [replaced])
+
+
+async def next_done(kind, zk):
+    """The number and the text that `do` gets."""
+    done = []
+
+    async def do(number, text):
+        done.append((number, text))
+
+    await kind(zk, "/commands", "/progress", "worker").do_next(do)
+    return done
 
 
 class TestDiligentWorker:
@@ -39,6 +61,8 @@ class TestDiligentWorker:
     @points(2, rubric="safety")
     def test_each_command_is_done_once_in_any_order(self, exercise):
         every_schedule(exercise.DiligentWorker, 2)
+        given = (Create("/commands"), Create("/progress"), Create("/commands/command-0000000000", data=b"copy"))
+        same_results(exercise.DiligentWorker, next_done, [Case("command 0 has the text copy", given)], rule="do_next")
 
     @points(1, rubric="safety")
     def test_commands_are_done_in_the_order_of_their_numbers(self, exercise):
@@ -46,9 +70,9 @@ class TestDiligentWorker:
         story = """
             pause c1
             run until c2.leads = True
-            expect c2.holds = ('c2 does command 0',)
+            expect c2.holds = ('c2 does command 1',)
         """
-        given = ("/commands/b0000000000", "/commands/a0000000001", "/commands/c0000000002")
+        given = ("/commands/b0000000001", "/commands/a0000000002", "/commands/c0000000004")  # numbers may be missing
         script(clients(exercise.DiligentWorker, nodes=("/commands", "/progress", *given)), story)
 
     @points(2, rubric="safety")
@@ -70,6 +94,23 @@ class TestRelievedWorker:
     @points(3, rubric="safety")
     def test_the_progress_never_goes_back_in_any_order(self, exercise):
         every_schedule(exercise.RelievedWorker, 2)
+
+    @points(1, rubric="progress")
+    def test_a_higher_number_is_always_written(self, exercise):
+        mine = "/progress/worker"
+        given = (Create("/progress"), Create(mine, data=b"2"))
+        slower = tuple(SetData(mine, b"%d" % done) for done in range(3, 9))
+        cases = [
+            Case("you note 10, and there is no node yet", given[:1]),
+            Case("you note 10, and the node says 2", given),
+            Case("you note 10, while another client notes 3 to 8, each before a write of yours", given, slower),
+        ]
+        same_results(
+            exercise.RelievedWorker,
+            lambda kind, zk: kind(zk, "/commands", "/progress", "worker").note(10),
+            cases,
+            data=[mine],
+        )
 
 
 class TestCautiousMaster:

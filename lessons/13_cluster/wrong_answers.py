@@ -5,7 +5,16 @@ Others are made from solution.py by one small change.
 
 from solution import AttentiveParty, CautiousMaster, DiligentWorker, RelievedWorker
 
-from consensus_lab.zookeeper.client import NodeExistsError, SessionExpiredError, Watcher, again, enter, leave
+from consensus_lab.zookeeper.client import (
+    BadVersionError,
+    NodeExistsError,
+    NoNodeError,
+    SessionExpiredError,
+    Watcher,
+    again,
+    enter,
+    leave,
+)
 from consensus_lab.zookeeper.recipes.exactly_once import number
 
 
@@ -46,6 +55,22 @@ class WatchesLater(AttentiveParty):
             await changed
 
 
+class AllHaveJoined(AttentiveParty):
+    """says that all members have joined"""
+    async def changes(self, known):
+        while True:
+            changed = Watcher()
+            now = set()
+            for name in await again(self.zk.get_children, self.path, watch=changed):
+                try:
+                    now.add((await again(self.zk.get, f"{self.path}/{name}"))[0].decode())
+                except NoNodeError:
+                    continue
+            if now != known:
+                return frozenset(now), frozenset(known - now)
+            await changed
+
+
 class AlwaysTheFirst(DiligentWorker):
     """always returns the first command"""
 
@@ -81,6 +106,27 @@ class NotesFirst(DiligentWorker):
         await do(number(name), text)
 
 
+class TheNextNumber(DiligentWorker):
+    """waits for the very next number, which may never come"""
+
+    async def next_command(self):
+        last = await self.last_done()
+        while True:
+            given = Watcher()
+            for name in await again(self.zk.get_children, self.commands, watch=given):
+                if number(name) == last + 1:
+                    return name
+            await given
+
+
+class NoText(DiligentWorker):
+    """passes the name of the command instead of its text"""
+    async def do_next(self, do):
+        name = await self.next_command()
+        await do(number(name), name.encode())
+        await self.note(number(name))
+
+
 class Overwrites(RelievedWorker):
     """writes its number over that of its successor"""
 
@@ -97,6 +143,58 @@ class LooksThenOverwrites(RelievedWorker):
     async def note(self, done):
         if await self.last_done() < done:
             await Overwrites.note(self, done)
+
+
+class GivesUp(RelievedWorker):
+    """does not try again after a refusal, so its higher number is lost"""
+
+    async def note(self, done):
+        try:
+            await again(self.zk.create, self.mine, str(done).encode())
+        except NodeExistsError:
+            noted, stat = await again(self.zk.get, self.mine)
+            try:
+                if int(noted) < done:
+                    await again(self.zk.set, self.mine, str(done).encode(), stat.version)
+            except BadVersionError:
+                return
+
+
+class ComparesText(RelievedWorker):
+    """compares the numbers as text, so that 10 is less than 9"""
+
+    async def note(self, done):
+        while True:
+            try:
+                await again(self.zk.create, self.mine, str(done).encode())
+                return
+            except NodeExistsError:
+                noted, stat = await again(self.zk.get, self.mine)
+            if noted >= str(done).encode():
+                return
+            try:
+                await again(self.zk.set, self.mine, str(done).encode(), stat.version)
+                return
+            except BadVersionError:
+                continue
+
+
+class EphemeralProgress(RelievedWorker):
+    """keeps the progress in a node that ends with its session"""
+    async def note(self, done):
+        while True:
+            try:
+                await again(self.zk.create, self.mine, str(done).encode(), ephemeral=True)
+                return
+            except NodeExistsError:
+                noted, stat = await again(self.zk.get, self.mine)
+            if int(noted) >= done:
+                return
+            try:
+                await again(self.zk.set, self.mine, str(done).encode(), stat.version)
+                return
+            except BadVersionError:
+                continue
 
 
 class UntilItExpires(CautiousMaster):

@@ -4,7 +4,10 @@ Clients run your recipes on the real ZooKeeper server, in a simulation. A script
 `every_schedule` searches all orders in which messages can arrive. It fails if two clients are in a critical section at
 the same time, or if a client waits for ever. `shares_queue` starts a real server, and another client on it uses kazoo's
 queue.
+`same_results` makes one call of your recipe while another client writes, and compares the result with the library's.
 """
+
+from contextlib import suppress
 
 import pytest
 
@@ -12,9 +15,12 @@ from consensus_lab.grading.beside_kazoo import shares_queue
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule
+from consensus_lab.grading.single_call import Case, same_results
 from consensus_lab.grading.zookeeper_stories import BARRIERS
+from consensus_lab.zookeeper.simulation.messages import Create, Delete
 
 points = pytest.mark.points
+FIRST, SECOND = "/queue/entry-100-0000000000", "/queue/entry-100-0000000001"
 
 
 class TestForecast:
@@ -32,6 +38,12 @@ class TestFairQueue:
     @points(2, rubric="safety")
     def test_each_element_is_taken_once_in_any_order(self, exercise):
         every_schedule(exercise.FairQueue, 2)
+        taken = Case(
+            "another client takes the first element before you see it, and later a second one arrives",
+            given=(Create("/queue"),),
+            then=((Create(FIRST, data=b"first"), Delete(FIRST)), (Create(SECOND, data=b"second"),)),
+        )
+        same_results(exercise.FairQueue, lambda kind, zk: kind(zk, "/queue").get(), [taken])
 
     @points(1, rubric="safety")
     def test_the_first_element_is_taken_first(self, exercise):
@@ -57,6 +69,16 @@ class TestFairQueue:
         shares_queue(exercise.FairQueue)
 
 
+async def fail_at_work(kind, zk):
+    """Take an element, and raise an error in the middle of the work."""
+
+    async def do(element):
+        raise OSError("the disk is full")
+
+    with suppress(OSError):
+        await kind(zk, "/queue").work(do)
+
+
 class TestSafeQueue:
     """A machine may crash while it works. How is its element not lost?"""
 
@@ -71,6 +93,9 @@ class TestSafeQueue:
             expect c1.holds = (c1,)        # it works on the same element again
         """
         script(clients(exercise.SafeQueue), story)
+        element = "/queue/entries/entry-100-0000000000"
+        given = (*map(Create, ["/queue", "/queue/entries", "/queue/taken"]), Create(element, data=b"work"))
+        same_results(exercise.SafeQueue, fail_at_work, [Case("the work raises an error", given)], data=[element])
 
     @points(1, rubric="cost")
     def test_a_finished_element_is_deleted(self, exercise):
@@ -106,6 +131,19 @@ class TestStartLine:
         script(clients(exercise.StartLine, 3), story)
 
 
+async def arrive(kind, zk):
+    """Enter a barrier for three clients, and look at `ready`."""
+    await kind(zk, "/barrier", 3).enter()
+    ready = await zk.exists("/barrier/ready")
+    return ready and ("ready is ephemeral" if ready.ephemeralOwner else "ready is persistent")
+
+
+async def meet_two_others(kind, zk):
+    """Enter a barrier for three clients, and leave it."""
+    async with kind(zk, "/barrier", 3):
+        pass
+
+
 class TestMeetingPoint:
     """All clients begin together, and end together. How does each one hear of the last one?"""
 
@@ -130,6 +168,33 @@ class TestMeetingPoint:
             pause c2                       # it works for a long time
             run for 5 s
             expect not c1.recipe_ended = done
+        """
+        script(clients(exercise.MeetingPoint), story)
+
+    @points(1, rubric="safety")
+    def test_three_clients_wait_for_each_other(self, exercise):
+        given = (Create("/barrier"), Create("/barrier/c2"))
+        arrives = Case(
+            "c2 waits, and later c3 arrives and creates `ready`",
+            given,
+            then=((Create("/barrier/c3"), Create("/barrier/ready")),),
+        )
+        last = Case("you arrive last", (*given, Create("/barrier/c3")))
+        same_results(exercise.MeetingPoint, arrive, [arrives, last], rule="enter")
+        in_turn = Case(
+            "you arrive last and finish first, then c2 leaves, and then c3",
+            last.given,
+            then=((Delete("/barrier/c2"),), (Delete("/barrier/c3"),)),
+        )
+        same_results(exercise.MeetingPoint, meet_two_others, [in_turn], rule="leave")
+
+    @points(1, rubric="progress")
+    def test_a_crashed_client_does_not_block_the_others_for_ever(self, exercise):
+        story = """
+            run until c2.leads = True
+            crash c2
+            run for 15 s                   # its session expires
+            expect c1.recipe_ended = done
         """
         script(clients(exercise.MeetingPoint), story)
 

@@ -5,7 +5,7 @@ Others are made from solution.py by one small change.
 
 from solution import FairQueue, MeetingPoint, SafeQueue, StartLine
 
-from consensus_lab.zookeeper.client import Watcher, again
+from consensus_lab.zookeeper.client import NoNodeError, Watcher, again
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
 from consensus_lab.zookeeper.recipes.queues import entries
 
@@ -38,6 +38,23 @@ class WatchesLate(FairQueue):
             await changed
 
 
+class WaitsOnce(FairQueue):
+    """does not wait again if another client has taken the new element"""
+
+    async def get(self):
+        changed = Watcher()
+        for _ in range(2):
+            for name in entries(await again(self.zk.get_children, self.path, watch=changed)):
+                try:
+                    value, _ = await again(self.zk.get, f"{self.path}/{name}")
+                    await again(self.zk.delete, f"{self.path}/{name}")
+                    return value
+                except NoNodeError:
+                    continue
+            await changed
+        return b""
+
+
 class DeletesFirst(SafeQueue):
     """deletes the element before the work"""
 
@@ -45,6 +62,16 @@ class DeletesFirst(SafeQueue):
         element = await self.get()
         await self.consume()
         await do(element)
+
+
+class ConsumesAnyway(SafeQueue):
+    """deletes the element also when the work has failed"""
+    async def work(self, do):
+        element = await self.get()
+        try:
+            await do(element)
+        finally:
+            await self.consume()
 
 
 class WaitsBlindly(StartLine):
@@ -118,3 +145,55 @@ class ClosesBehindItself(MeetingPoint):
             if set(await again(self.zk.get_children, self.path, watch=changed)) <= {"ready"}:
                 return
             await changed
+
+
+class ExpectsTwo(MeetingPoint):
+    """begins when two clients have arrived, however many are expected"""
+
+    async def enter(self):
+        await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
+        ready = Watcher()
+        if await again(self.zk.exists, f"{self.path}/ready", watch=ready):
+            return
+        if len(await again(self.zk.get_children, self.path)) >= 2:
+            await create_once(self.zk, f"{self.path}/ready")
+        else:
+            await ready
+
+
+class Persistent(MeetingPoint):
+    """creates a persistent node, so nobody can leave after a crash"""
+
+    async def enter(self):
+        await create_once(self.zk, f"{self.path}/{self.mine}")
+        ready = Watcher()
+        if await again(self.zk.exists, f"{self.path}/ready", watch=ready):
+            return
+        if len(await again(self.zk.get_children, self.path)) >= self.clients:
+            await create_once(self.zk, f"{self.path}/ready")
+        else:
+            await ready
+
+
+class OneEvent(MeetingPoint):
+    """leaves after the first other client has left"""
+
+    async def leave(self):
+        await delete_once(self.zk, f"{self.path}/{self.mine}")
+        changed = Watcher()
+        if set(await again(self.zk.get_children, self.path, watch=changed)) - {"ready"}:
+            await changed
+        await delete_once(self.zk, f"{self.path}/ready")
+
+
+class EphemeralReady(MeetingPoint):
+    """creates `ready` as an ephemeral node"""
+    async def enter(self):
+        await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
+        ready = Watcher()
+        if await again(self.zk.exists, f"{self.path}/ready", watch=ready):
+            return
+        if len(await again(self.zk.get_children, self.path)) >= self.clients:
+            await create_once(self.zk, f"{self.path}/ready", ephemeral=True)
+        else:
+            await ready

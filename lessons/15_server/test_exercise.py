@@ -78,4 +78,5 @@ class TestOrderlyConnection:
             ("c1", GetData("/a")),
             1,
         )
-        same_answers(exercise.OrderlyConnection, told, [own, others, between])
+        two = (("c1", Create("/a")), ("c1", SetData("/a", b"new")), ("c1", GetData("/a")), 1, 1)
+        same_answers(exercise.OrderlyConnection, told, [own, others, between, two])

@@ -51,3 +51,13 @@ class NeverAtOnce(OrderlyConnection):
 
     def answer_in_turn(self, read, xid, data):
         self.followers.append(Follower(self.written, read, xid, data))
+
+
+class BehindTheFirst(OrderlyConnection):
+    """lets a read wait only for the oldest of the client's writes"""
+
+    def answer_in_turn(self, read, xid, data):
+        if self.written > self.applied:
+            self.followers.append(Follower(self.applied + 1, read, xid, data))
+        else:
+            read(self, xid, data, 0, len(data))

@@ -4,6 +4,8 @@ A script is a story with one step on each line. `storm` runs many seeds with ran
 must hold after each step. The last test starts three real servers, and kills one after another while clients work.
 """
 
+from itertools import product
+
 import pytest
 
 from consensus_lab.grading.apache import classes
@@ -107,9 +109,11 @@ def written(rules, case):
     talk = Talk(rules)
     talk.connect("n1")
     crashed = "n3" if case == "the leader crashes before it hears of the write" else ""
-    answered = talk.create("n1", "/node", crashed) == Code.OK
+    parents = ("/parent",) if case == "the client creates the node's parent at the same time" else ()
+    path = "".join([*parents, "/node"])
+    answered = talk.create("n1", path, crashed, after=parents) == Code.OK
     talk.connect("n2")
-    exists = talk.create("n2", "/node") == Code.NODEEXISTS
+    exists = talk.create("n2", path) == Code.NODEEXISTS
     return f"the client {'has' if answered else 'lacks'} its answer, and n2 {'has' if exists else 'lacks'} the node"
 
 
@@ -132,7 +136,11 @@ class TestAnyServer:
 
     @points(2, rubric="safety")
     def test_a_write_is_answered_only_if_all_servers_get_it(self, exercise):
-        cases = ("all servers work", "the leader crashes before it hears of the write")
+        cases = (
+            "all servers work",
+            "the leader crashes before it hears of the write",
+            "the client creates the node's parent at the same time",
+        )
         same_answers(exercise.AnyServer, written, cases, rule="forward")
 
     @points(3, rubric="safety")
@@ -142,12 +150,13 @@ class TestAnyServer:
 
 
 def greeted(kind, seen):
-    """A server has applied 3 transactions. A client has seen transactions up to another number, and connects."""
+    """A server has applied transaction 3 of epoch 2. A client has seen another epoch and counter, and connects."""
     tree = kind(digests=False)
-    tree.last_processed_zxid = 3
+    tree.last_processed_zxid = 2 << 32 | 3
+    zxid = seen[0] << 32 | seen[1]
     server = Server(Database(tree), Settings(), Now(0, 0))
     connection = server.connect("127.0.0.1", Now(0, 0))
-    server.receive(connection, framed(encode(ConnectRequest(0, seen, 10_000, 0, b"", False))), Now(0, 0))
+    server.receive(connection, framed(encode(ConnectRequest(0, zxid, 10_000, 0, b"", False))), Now(0, 0))
     return "refused" if connection.closing else "served"
 
 
@@ -156,7 +165,7 @@ class TestHonestTree:
 
     @points(2, rubric="safety")
     def test_it_serves_the_same_clients_as_zookeeper(self, exercise):
-        same_answers(exercise.HonestTree, greeted, range(6))
+        same_answers(exercise.HonestTree, greeted, product([2, 0, 1, 3], range(6)))
 
 
 def needed(exercise):

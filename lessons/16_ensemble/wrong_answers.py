@@ -77,11 +77,33 @@ class NeverValid(AnyServer):
         self.queue(ctx.sender, [REVALIDATE(asked.session, asked.timeout, False)], ctx)
 
 
+class OnlyTheFirst(AnyServer):
+    """forwards only the first of several requests"""
+
+    def forward(self, requests, ctx):
+        ctx.send(self.leader, requests.requests[0], eager=True)
+
+
+class Backwards(AnyServer):
+    """forwards the newest request first"""
+
+    def forward(self, requests, ctx):
+        for request in reversed(requests.requests):
+            ctx.send(self.leader, request, eager=True)
+
+
 class ServesEverybody(HonestTree):
     """serves every client, so that it may read older data than before"""
 
     def is_older_than(self, seen):
         return False
+
+
+class ComparesCounters(HonestTree):
+    """compares zxids without their epochs"""
+
+    def is_older_than(self, seen):
+        return seen & 0xFFFFFFFF > self.last_processed_zxid & 0xFFFFFFFF
 
 
 class LibraryOnly(MyEnsemble):

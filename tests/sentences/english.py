@@ -154,6 +154,8 @@ def _names(group: ast.ClassDef) -> Iterator[str]:
     for test in group.body:
         if isinstance(test, ast.FunctionDef) and test.name.startswith("test_"):
             yield (ast.get_docstring(test) or "").partition("\n")[0] or sentence_of(test.name)
+            calls = (node for node in ast.walk(test) if isinstance(node, ast.Call))
+            yield from (template(call.args[0]) for call in calls if getattr(call.func, "id", "") == "Case")
 
 
 def of_solutions() -> Iterator[Sentence]:

@@ -85,7 +85,7 @@ class Configuration:
             changed = Watcher()
             parts = await configuration.read(watch=changed)
             if parts:
-                assert len(parts) == 2, f"{zk.me} read a half of the configuration: {', '.join(parts)}"
+                assert list(parts.values()) == [b"new", b"new"], f"{zk.me} read a part of the configuration: {parts}"
                 return
             await changed
 

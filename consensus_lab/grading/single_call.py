@@ -1,0 +1,112 @@
+"""One call of a recipe on the real server, while the test plays another client and the network.
+
+A recipe's `play` uses it in one way only: with small numbers, two clients, and one change at a time. A `Case` tries the
+rest. It does not name the requests of the recipe, because right answers differ in those. It only says what happens
+before each write of the recipe, and what happens while the recipe waits.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Coroutine, Iterable
+from dataclasses import dataclass
+from enum import Enum
+from functools import partial
+from typing import Any
+
+from consensus_lab.grading.recipe_checks import same_answers
+from consensus_lab.kernel import Disconnected, Start
+from consensus_lab.language.sentences import translated
+from consensus_lab.zookeeper.client import ZooKeeper
+from consensus_lab.zookeeper.simulation.cast import SERVER
+from consensus_lab.zookeeper.simulation.live_client import LiveClient
+from consensus_lab.zookeeper.simulation.live_server import LiveServer, Received
+from consensus_lab.zookeeper.simulation.messages import Create, Delete, Multi, SetData
+
+ME, OTHER = "c1", "c2"
+WRITES = (Create, Delete, SetData, Multi)
+MOST_MESSAGES = 200
+"""A call that gets this many messages in a row asks again and again. That counts as waiting."""
+
+Call = Callable[[Any, ZooKeeper], Coroutine[Any, Any, object]]
+"""Calls the rule of a class with a client."""
+
+
+class Lost(Enum):
+    """What is lost with the connection when the recipe writes."""
+
+    REQUEST = "request"
+    ANSWER = "answer"
+
+
+@dataclass(frozen=True)
+class Case:
+    """What the other client and the network do, as a sentence and as requests."""
+
+    what: str
+    given: tuple[Any, ...] = ()  # requests before the call
+    at_writes: tuple[Any, ...] = ()  # for each write of the recipe: a request that overtakes it, or what is lost
+    then: tuple[tuple[Any, ...], ...] = ()  # each time that the call waits: requests that come at once
+
+    def __str__(self) -> str:
+        return translated(self.what)
+
+
+def same_results(kind: type, call: Call, cases: Iterable[Case], *, data: Iterable[str] = (), rule: str = "") -> None:
+    """Compare a student's recipe with the library's: when the call returns, with what, and the `data` of some nodes
+    afterwards.
+
+    Raises Refuted at the first case in which they differ, and NotWritten.
+    """
+    __tracebackhide__ = True
+    same_answers(kind, partial(_result, call, tuple(data)), cases, rule=rule)
+
+
+def _result(call: Call, paths: tuple[str, ...], kind: type, case: Case) -> str:
+    run = _Run(partial(call, kind), case)
+    told = run.after(())
+    for requests in case.then:
+        if not run.client.ended:
+            told += f" -> {run.after(requests)}"
+    nodes = run.server.view().nodes
+    data = {node.path: repr(node.data) + " (ephemeral)" * bool(node.owner) for node in nodes}
+    return "; ".join([told, *(f"{path} = {data.get(path)}" for path in paths)])
+
+
+class _Run:
+    """The server, and the client that makes the call. Each message arrives at once."""
+
+    def __init__(self, call: Callable[[ZooKeeper], Coroutine[Any, Any, object]], case: Case) -> None:
+        self.server = LiveServer((ME, OTHER), (), exact=True)
+        self.client = LiveClient(ME, call, 1)
+        self._at_writes = deque(case.at_writes)
+        self._inbox: deque[Any] = deque([Start()])
+        for request in case.given:
+            self._serve(OTHER, request)
+
+    def after(self, requests: Iterable[Any]) -> str:
+        """Let the other client send these requests, and the call go on as far as it can. Returns how it stands."""
+        for request in requests:
+            self._serve(OTHER, request)
+        for _ in range(MOST_MESSAGES):
+            if self._inbox:
+                outcome = self.client.tell(self._inbox.popleft())
+                self._inbox += [*outcome.aside, *(slept for slept, _ in outcome.sleeps)]
+                self._send(outcome.said)
+        return self.client.ended or "waits"
+
+    def _send(self, requests: Iterable[Any]) -> None:
+        for request in requests:
+            happens = self._at_writes.popleft() if self._at_writes and isinstance(request, WRITES) else None
+            if isinstance(happens, Lost):
+                if happens is Lost.ANSWER:
+                    self.server.tell(Received(ME, request))
+                self._serve(ME, None)
+                self._inbox.append(Disconnected(SERVER))
+                return
+            if happens is not None:
+                self._serve(OTHER, happens)
+            self._serve(ME, request)
+
+    def _serve(self, client: str, request: Any) -> None:
+        self._inbox += [word for to, word in self.server.tell(Received(client, request)).said if to == ME]
