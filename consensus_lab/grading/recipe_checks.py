@@ -13,17 +13,20 @@ from typing import Any
 from consensus_lab.check import Falsified, explore
 from consensus_lab.grading.exercise_checks import script, trace_of
 from consensus_lab.grading.findings import Finding, NotWritten, Refuted, overridden_by, rule_that_raised
-from consensus_lab.kernel import Cast
+from consensus_lab.kernel import Cast, Invariant
+from consensus_lab.kernel.invariant import View
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import Deliver, RuleFailed
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.zookeeper.errors import KeeperError
 from consensus_lab.zookeeper.simulation import cast
+from consensus_lab.zookeeper.simulation.claims import clients_of
 from consensus_lab.zookeeper.simulation.messages import Event
 
 CALM = "run for 60 s"
 LIBRARY = "consensus_lab."
 ASKED = "Asked without a run:"
+MOST_WATCHERS = 8
 
 
 def clients(recipe: Callable[..., Any] | None, number: int = 2, **parameters: Any) -> Cast:
@@ -40,13 +43,13 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
     The student's class is the recipe, or one of the other `parameters`.
 
     Raises Refuted with the shortest run in which two clients are in the same critical section at once, a client waits
-    for ever, or a recipe fails.
+    for ever, a client sets watch after watch, or a recipe fails.
     """
     __tracebackhide__ = True
     script(clients(recipe, number, **parameters), CALM)  # fails first if something is not written yet
     searched = cast(number, recipe=recipe, expiries=expiries, bare=True, **parameters)
     try:
-        explore(searched).always()
+        explore(searched).always(*searched.invariants, _waits_for_its_watches())
     except Falsified as falsified:
         story = falsified.verdict.story
         assert story is not None
@@ -54,6 +57,19 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         student = next((given for given in parameters.values() if isinstance(given, type)), recipe)
         rule = overridden_by(student) if isinstance(student, type) else student.__name__
         Finding(translated(str(story.ending)), how, searched, Seeded(1), tuple(story.trace), rule=rule).refute()
+
+
+def _waits_for_its_watches() -> Invariant:
+    """A loop that sets a watch and does not wait for it has states without end, so no search would end."""
+
+    def check(view: View) -> str | None:
+        told = "{client} has set {count} watches at {place}; is an await missing?"
+        for address, client in clients_of(view).items():
+            if client.view.watchers > MOST_WATCHERS:
+                return tr(told, client=address, count=client.view.watchers, place=client.view.place)
+        return None
+
+    return Invariant("WAITS", tr("a recipe waits for the watches that it sets"), check)
 
 
 def same_answers(kind: type, ask: Callable[[Any, Any], Any], questions: Iterable[Any], *, rule: str = "") -> None:

@@ -38,6 +38,7 @@ class ClientView(NamedTuple):
     lines: tuple[Line, ...] = ()  # where the recipe stands, the outermost frame first
     ended: str = ""  # the end of the recipe
     answer: Any = None  # the last one to a command from outside
+    watchers: int = 0  # of all its watches together
 
     @property
     def place(self) -> str:

@@ -336,19 +336,18 @@ class LiveClient:
 
     def view(self) -> ClientView:
         """Its visible state."""
-        cnxn = self.cnxn
+        cnxn, watches = self.cnxn, self.cnxn.watch_manager
         return ClientView(
             cnxn.state,
             cnxn.session.id,
             tuple(self.holds),
             tuple(map(repr, cnxn.outgoing_queue)),
             tuple(map(repr, cnxn.pending_queue)),
-            tuple(
-                sorted(f"{path} ({kind.value})" for kind, table in cnxn.watch_manager.watches.items() for path in table)
-            ),
+            tuple(sorted(f"{path} ({kind.value})" for kind, table in watches.watches.items() for path in table)),
             self._lines(),
             self.ended,
             self.answer,
+            len(watches.everybody()),
         )
 
     def _lines(self) -> tuple[Line, ...]:

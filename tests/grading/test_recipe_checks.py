@@ -1,11 +1,11 @@
-"""One call of a recipe, with another client and a network that the test plays."""
+"""The checks of recipes: one call beside another client that the test plays, and all schedules."""
 
 import pytest
 
 from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.recipe_checks import same_answers
+from consensus_lab.grading.recipe_checks import every_schedule, same_answers
 from consensus_lab.grading.single_call import Case, Lost, same_results
-from consensus_lab.zookeeper.client import again
+from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.recipes.configuration import Follower
 from consensus_lab.zookeeper.recipes.naming import Counter
 from consensus_lab.zookeeper.simulation.messages import Create, SetData
@@ -55,3 +55,15 @@ def test_recipes_with_other_requests_and_the_same_results_pass():
 def test_a_mistake_in_the_question_does_not_let_every_class_pass():
     with pytest.raises(AttributeError):
         same_answers(Careless, lambda kind, _: kind.no_such_rule(), [1])
+
+
+class Restless(Follower):
+    async def newer(self, known):
+        while (data := (await again(self.zk.get, self.path, watch=Watcher()))[0]) == known:
+            pass
+        return data
+
+
+def test_a_recipe_that_sets_watches_and_never_waits_is_refuted_before_any_time_limit(traces):
+    with pytest.raises(Refuted, match=r"Restless.newer fails at step \d+: WAITS .* c2 has set 9 watches"):
+        every_schedule(Restless, 2)
