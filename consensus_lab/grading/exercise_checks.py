@@ -39,6 +39,7 @@ T = TypeVar("T")
 PATIENCE = 120 * MICROSECOND
 """Virtual time after which an undecided node counts as blocked: ten times what the slowest seed needs."""
 MOST_STEPS = 2_000
+MOST_IN_FLIGHT = 1_000
 REPAIRED = replace(CALM, outage=STORMY.outage)
 """Calm conditions in which a node that was crashed is switched on again."""
 
@@ -105,7 +106,7 @@ def begin(cast: Cast, picker: Picker) -> Stage:
     """A stage for this cast. Raises Refuted if a student's rule fails before the first step."""
     __tracebackhide__ = True
     try:
-        return Stage(cast, picker, words_of(cast))
+        return Stage(cast, picker, words_of(cast), most_in_flight=MOST_IN_FLIGHT)
     except CannotStart as error:
         finding = Finding(translated(str(error)), tr("Before the first step."), cast, picker, (), refutes="expect")
         (raised(error.__cause__, finding) if isinstance(error.__cause__, RuleFailed) else finding).refute()

@@ -129,6 +129,7 @@ def command(book: Workbook, desk: Path, log: Path, files: list[Path], options: O
     named += [f"--lab-lesson={modules_for(book)}"] if book.lesson.modules else []
     named += [f"--lab-every={files[-1].name}"] if options.tests else []
     quiet = ["-q", "--no-header", "--tb=no", "-p", "no:cacheprovider", "-p", PLUGIN]
+    quiet += ["-p", "no:unraisableexception"]  # it collects all garbage five times at the end
     place = ["-c", str(desk / "pytest.ini"), "--rootdir", str(desk), *map(str, files)]
     return [sys.executable, "-P", "-m", "pytest", *quiet, *named, *options.for_pytest(), *place]
 

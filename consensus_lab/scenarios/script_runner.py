@@ -46,6 +46,7 @@ class Stage:
     picker: Picker
     words: Vocabulary = field(default_factory=dict)
     most: int = MOST_STEPS
+    most_in_flight: int | None = None  # a `run` ends with more messages than this: each step looks at all of them
 
     def __post_init__(self) -> None:
         self.start = self.world = switched_on(self.cast)
@@ -85,6 +86,8 @@ class Stage:
         stop = self._stop(seconds, claim)
         for step in steps_of(self.world, self.picker, steps=self.most if steps is None else steps, until=stop):
             self._took(step)
+            if self.most_in_flight is not None and len(step.world.network.flight) > self.most_in_flight:
+                raise Unmet(f"more than {self.most_in_flight:,} messages are in flight; does each cause several more?")
         if claim is not None and not claim.holds(self.world):
             raise Unmet(f"this never happened: {claim.text}; {claim.found(self.world)}")
         if steps is None and not stop(self.world) and self.picker.pick(self.world) is not None:

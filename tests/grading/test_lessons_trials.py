@@ -321,3 +321,14 @@ def test_a_trace_moves_together_with_its_exercise(folder: Path, tmp_path_factory
     assert type(again.fresh("p1")).__name__ == "Mine"
     assert replay(record, again).diverged is None
     elsewhere.rename(folder)
+
+
+class Floods(Coordinator):
+    def count_vote(self, vote, ctx) -> None:
+        for _ in range(50):
+            ctx.send(ctx.me, vote)
+
+
+def test_a_rule_that_floods_the_network_is_stopped_before_the_run_becomes_slow():
+    with pytest.raises(Refuted, match=r"Floods.count_vote fails at step \d\d: more than 1,000 messages are in flight"):
+        script(cast(2, coordinator=Floods), "submit coordinator Begin\nrun until p1 decided")
