@@ -13,6 +13,7 @@ SHORT_SET = (
     "tests/cli/test_commands.py",
     "tests/grading/test_lessons_learn.py",
     "tests/tui/test_screen.py",
+    "--deselect=tests/tui/test_screen.py::test_every_name_is_above_its_lane",  # slow, and about our own drawing only
 )
 
 
@@ -20,6 +21,7 @@ def run_short_set(python: str, surroundings: dict[str, str], *more: str) -> None
     """Run these tests with another interpreter or in other surroundings. Raises AssertionError with its report."""
     command = [python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *SHORT_SET, *more]
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    kept.pop("PYTHONDONTWRITEBYTECODE", None)  # or each process of another Python compiles the package again
     path = os.pathsep.join(filter(None, [str(REPO), surroundings.get("PYTHONPATH")]))
     done = subprocess.run(
         command, cwd=REPO, env=kept | surroundings | {"PYTHONPATH": path}, capture_output=True, text=True, check=False

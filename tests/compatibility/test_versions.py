@@ -34,7 +34,7 @@ def environment(folder: Path, version: str, *wanted: str) -> str:
     """A new environment with these packages; its interpreter."""
     subprocess.run([needs_python(version), "-m", "venv", folder], check=True, timeout=120)
     python = str(folder / "bin" / "python")
-    install = [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *wanted]
+    install = [python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *wanted]
     done = subprocess.run(install, capture_output=True, text=True, timeout=600, check=False)
     if done.returncode != 0:
         missing(f"needs packages that pip could not install; is there a network? {done.stderr.strip()[-1000:]}")

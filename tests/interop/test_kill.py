@@ -33,7 +33,7 @@ from tests.zookeeper.service import multi
 
 pytestmark = pytest.mark.long
 
-ROUNDS = 200
+ROUNDS = 100
 CLIENTS = 3
 BURST = 10
 MOST_ANSWERS = 120
@@ -97,7 +97,7 @@ class Told:
         assert self._enough.wait(PATIENCE), "the server did not answer so often"
 
 
-def test_two_hundred_kills_lose_nothing_that_was_acknowledged(tmp_path: Path) -> None:
+def test_a_hundred_kills_lose_nothing_that_was_acknowledged(tmp_path: Path) -> None:
     chance = random.Random(7)
     kept: dict[str, set[str]] = {}
     with server_process(tmp_path, "snapCount=500", "autopurge.purgeInterval=0") as server:

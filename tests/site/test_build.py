@@ -177,11 +177,12 @@ def test_a_marker_that_cannot_be_made_fails_the_build_naming_page_and_line(marke
         expand(f"# A page\n\n<!-- {marker} -->\n", "page.md")
 
 
-def test_a_warning_of_mkdocs_fails_the_build(tmp_path):
+def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
     sources = tmp_path / "sources"
-    shutil.copytree(SOURCES, sources)
-    (sources / "pages" / "index.md").write_text("# A page\n\n[A link](to-nowhere.md)\n", "utf-8")
-    (sources / "pages" / "two-phase-commit.md").write_text("# Another\n", "utf-8")
+    shutil.copytree(SOURCES, sources, ignore=shutil.ignore_patterns("zh"))
+    for page in (sources / "pages").glob("*.md"):  # so that no figure has to be made
+        page.write_text("# A page\n\n[A link](to-nowhere.md)\n", "utf-8")
+    monkeypatch.setattr("consensus_lab.site.build.handout_pages", dict)
     with pytest.raises(BuildFailed, match=r"to-nowhere\.md"):
         build(tmp_path / "out", sources)
 

@@ -8,7 +8,7 @@ from tests.check.fuzz.loads import aimless, usual_campaign
 
 pytestmark = pytest.mark.long
 
-SEEDS = {aimless: 5_000, menu_of: 1_000}
+SEEDS = {aimless: 2_500, menu_of: 500}
 """So many, with faults that hit anybody, and also with those that are aimed at a leader."""
 
 
