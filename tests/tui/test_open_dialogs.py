@@ -5,8 +5,11 @@ from __future__ import annotations
 import pytest
 
 from consensus_lab.tui.palette import Palette, SteppingCommands
+from consensus_lab.tui.screens.dialog import close_dialogs
 from consensus_lab.tui.screens.fields import FieldsDialog
 from tests.tui.screens import do, on_screen, running, scenario
+
+pytestmark = pytest.mark.long
 
 
 async def choose(app, pilot, name: str) -> None:
@@ -55,3 +58,16 @@ async def test_a_dialog_that_is_answered_below_the_palette_closes() -> None:
         await do(app, pilot)
         assert app.screen is app.stepping
         assert app.model.session.cursor == 2
+
+
+@on_screen
+async def test_every_dialog_can_be_closed_before_it_is_drawn() -> None:
+    dialogs = ("command_palette", "fields", "hide", "claims", "coverage", "help", "partition", "branches", "why")
+    async with running(scenario(), (80, 24)) as (app, pilot):
+        await do(app, pilot, "travel(5)")
+        for dialog in (*dialogs, "catalogue", "ask_step", "run_until", "compare"):
+            getattr(app, f"action_{dialog}")()
+            assert app.screen is not app.stepping, dialog
+            close_dialogs(above=app.stepping)
+            await do(app, pilot)
+            assert (app.screen, app.return_code) == (app.stepping, None), dialog

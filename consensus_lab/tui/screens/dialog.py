@@ -51,6 +51,11 @@ class AnsweredOnce:
         closing: AwaitComplete = super().dismiss(result)  # type: ignore[misc]
         return closing
 
+    async def on_event(self, event: events.Event) -> None:
+        """A dialog that was closed at once has no widgets and no screen below. So nothing can be set up in it."""
+        if not (self._answered and isinstance(event, events.Mount)):
+            await super().on_event(event)  # type: ignore[misc]
+
 
 def close_dialogs(above: Screen[Any]) -> None:
     """Close the dialogs above this screen without an answer. An answer that is still on its way does not count."""
