@@ -26,6 +26,7 @@ def test_all_nodes_decide_alike_and_release_their_resources(
         assert participant.state is (State.ABORT if unwilling else State.COMMIT)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", ["skeen", "termination"])
 def test_a_crash_of_the_coordinator_before_the_last_vote_blocks_no_participant(stage_of: StageOf, variant: str):
     """The fsync of p3 does not end, so its yes never leaves. It aborts as well, as soon as its disk lets it say so."""

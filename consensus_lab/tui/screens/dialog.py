@@ -12,6 +12,7 @@ from textual.app import ComposeResult
 from textual.await_complete import AwaitComplete
 from textual.binding import Binding
 from textual.containers import Vertical
+from textual.message import Message
 from textual.screen import ModalScreen, Screen
 from textual.widgets import Input, OptionList, Static
 from textual.widgets.option_list import Option
@@ -51,7 +52,7 @@ class AnsweredOnce:
         closing: AwaitComplete = super().dismiss(result)  # type: ignore[misc]
         return closing
 
-    async def on_event(self, event: events.Event) -> None:
+    async def on_event(self, event: Message) -> None:
         """A dialog that was closed at once has no widgets and no screen below. So nothing can be set up in it."""
         if not (self._answered and isinstance(event, events.Mount)):
             await super().on_event(event)  # type: ignore[misc]

@@ -270,6 +270,7 @@ def ensemble(observers: tuple[str, ...]) -> Cast:
     return cast(4, peer=RunPeer, observers=observers, logs=("1.3", "1.3", "1.1", ""), window=2)
 
 
+@pytest.mark.long
 @settings(max_examples=25)
 @given(st.integers(0, 2**32), st.sampled_from([(), ("n1",)]), st.lists(st.integers(1, 6), min_size=1, max_size=6))
 def test_in_storms_the_invariants_hold_for_runs(seed: int, observers, runs):
