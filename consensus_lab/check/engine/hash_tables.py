@@ -24,7 +24,7 @@ MIXING = np.uint64(0x9E3779B97F4A7C15)
 SPREADING = np.uint64(0xBF58476D1CE4E5B9)
 """Another such number, so that the table of a key says nothing about its place in it."""
 FULLEST = 0.6
-SMALL_BITS = 22
+SMALL_BITS = 23
 AT_ONCE = 100_000
 """Keys that are inserted at a time, so that their places stay in the cache, and growing needs little extra memory."""
 UNKNOWN = -1
