@@ -10,6 +10,7 @@ from functools import partial
 
 from consensus_lab.grading.exercise_text import Function
 from consensus_lab.grading.lessons import Exercise
+from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import python_source
 
@@ -17,7 +18,7 @@ from consensus_lab.scenarios.user_files import python_source
 def borrowed(book: Workbook) -> Iterator[str]:
     """The exercises whose class has no rule of its own, or one that calls the rule it should replace."""
     try:
-        body = ast.parse(python_source(book.exercise.read_bytes())).body
+        body = parse(python_source(book.exercise.read_bytes())).body
     except (SyntaxError, ValueError):
         return
     classes = {node.name: node for node in body if isinstance(node, ast.ClassDef)}

@@ -8,6 +8,7 @@ import textwrap
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from consensus_lab.grading.parsing import parse
 from consensus_lab.language.sentences import in_paragraphs
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -45,7 +46,7 @@ def with_class_of(text: str, original: str, name: str) -> str:
 
 def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:
     """The solution of an exercise: the docstring of its class, in the reader's language, and its methods."""
-    for node in ast.parse(text).body:
+    for node in parse(text).body:
         if isinstance(node, ast.ClassDef) and node.name == name:
             methods = [part for part in node.body if isinstance(part, Function) and part.name in rules]
             texts = ["\n".join(text.splitlines()[each.lineno - 1 : each.end_lineno]) for each in methods]

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from consensus_lab.grading.exercise_text import Function
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson
+from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.grading.wrong_answers import (
@@ -165,7 +166,7 @@ def with_answers(lesson: Lesson, answers: Iterable[WrongAnswer]) -> str:
 def _open(node: ast.ClassDef, rules: Iterable[str]) -> ast.ClassDef:
     for part in node.body:
         if isinstance(part, Function) and part.name in rules:
-            part.body = ast.parse("raise NotImplementedError('not in this round')").body
+            part.body = parse("raise NotImplementedError('not in this round')").body
     return node
 
 

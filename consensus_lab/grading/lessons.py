@@ -20,6 +20,7 @@ from pathlib import Path
 
 import consensus_lab
 from consensus_lab.grading.exercise_text import Function, Solution, solution_in
+from consensus_lab.grading.parsing import parse
 from consensus_lab.kernel.installed import LESSONS, offered
 from consensus_lab.language.sentences import language, translated
 from consensus_lab.scenarios.did_you_mean import nearest
@@ -105,7 +106,7 @@ class Lesson:
     def parsed(self, file: str) -> ast.Module:
         """A Python file, without running it. Raises BadInput with the line of a mistake."""
         try:
-            return ast.parse(self.read(file))
+            return parse(self.read(file))
         except SyntaxError as error:
             raise BadInput(f"{self.folder / file}, line {error.lineno}: SyntaxError: {error.msg}") from None
 

@@ -18,6 +18,7 @@ from pathlib import Path
 from consensus_lab.grading.grade import MEMORY, PATIENCE, grade
 from consensus_lab.grading.lesson_check import with_answers
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
+from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.grading.wrong_answers import WrongAnswer, equivalent, wrong_answers
@@ -63,7 +64,7 @@ def grade_own_tests(
 def tested(lesson: Lesson, tests: Path) -> Iterator[Exercise]:
     """The exercises that a file of tests has classes for. Raises BadInput if it is not valid Python."""
     try:
-        tree = ast.parse(read_text(tests, errors="replace"))
+        tree = parse(read_text(tests, errors="replace"))
     except (SyntaxError, ValueError) as error:
         line = f", line {error.lineno}" if isinstance(error, SyntaxError) else ""
         raise BadInput(f"{tests}{line}: this is not valid Python") from None
