@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from consensus_lab.grading.exercise_text import Function
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.parsing import parse_expression
 
 BOUNDARY: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
     ast.Gt: (ast.GtE, ast.NotEq),
@@ -76,7 +76,7 @@ def _first_and_last(call: ast.Call) -> Iterator[tuple[str, ast.expr]]:
     default = next((ast.unparse(word.value) for word in call.keywords if word.arg == "default"), None)
     items = f"list({given})" if default is None else f"(list({given}) or [{default}])"
     for which, place in (("first", "0"), ("last", "-1")):
-        yield which, parse(f"{items}[{place}]", mode="eval").body
+        yield which, parse_expression(f"{items}[{place}]")
 
 
 def writes(rule: Function) -> Iterator[Change]:

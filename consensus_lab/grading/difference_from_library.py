@@ -95,7 +95,8 @@ def _instead_of_raising(world: World, raised: RuleFailed) -> Difference | None:
         return None
     yours = tr("does not end") if raised.never_ends else tr("raises {kind}", kind=type(raised.__cause__).__name__)
     changed = _differing_facts(world.processes, there.world.processes, raised.node)
-    theirs = changed[1] if changed and there.outcome == there.rule else there.outcome or NOTHING
+    has_effects = there.outcome != there.rule  # without any, the outcome is only the name of the rule
+    theirs = changed[1] if changed and not has_effects else there.outcome or NOTHING
     return Difference(there.world.steps, there.world.steps, str(there.choice), raised.rule, yours, theirs)
 
 

@@ -43,14 +43,14 @@ class Talk:
         heard = self._say(server, encode(request))
         return decode(ConnectResponse, heard, 4) if heard else ConnectResponse(0, 0, 0, bytes(16), False)
 
-    def create(self, server: str, path: str, crashed: str = "", *, after: Sequence[str] = ()) -> Code | None:
+    def create(self, server: str, path: str, crashed: str = "", *, parents: Sequence[str] = ()) -> Code | None:
         """Create a node through the last connection. Returns the error, or None if there is no answer. If a server is
-        to be `crashed`, that happens before any other server hears of the request. The nodes `after` which it is
-        created are asked for in the same packet.
+        to be `crashed`, that happens before any other server hears of the request. The `parents` are created
+        first, by requests in the same packet.
         """
         requests = [
             encode(RequestHeader(xid, OpCode.create)) + encode(CreateRequest(each, b"", OPEN_ACL_UNSAFE, 0))
-            for xid, each in enumerate([*after, path], 1)
+            for xid, each in enumerate([*parents, path], 1)
         ]
         replies = [decode(ReplyHeader, frame) for frame in frames_in(self._say(server, *requests, crashed=crashed))]
         return Code(replies[-1].err) if len(replies) == len(requests) else None

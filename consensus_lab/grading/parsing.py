@@ -8,22 +8,17 @@ from __future__ import annotations
 
 import ast
 import threading
-from collections.abc import Callable
-from functools import wraps
-from typing import Any, TypeVar, cast
 
-Function = TypeVar("Function", bound=Callable[..., Any])
+_ONE_AT_A_TIME = threading.RLock()
 
 
-def _in_turn(function: Function) -> Function:
-    turn = threading.RLock()
-
-    @wraps(function)
-    def alone(*given: Any, **named: Any) -> Any:
-        with turn:
-            return function(*given, **named)
-
-    return cast("Function", alone)
+def parse(source: str | bytes) -> ast.Module:
+    """The syntax tree of a file."""
+    with _ONE_AT_A_TIME:
+        return ast.parse(source)
 
 
-parse = _in_turn(ast.parse)
+def parse_expression(source: str) -> ast.expr:
+    """The syntax tree of one expression."""
+    with _ONE_AT_A_TIME:
+        return ast.parse(source, mode="eval").body

@@ -16,7 +16,7 @@ from consensus_lab.grading import wrong_predictions, wrong_schedules
 from consensus_lab.grading.changed_rules import changes
 from consensus_lab.grading.exercise_text import Function
 from consensus_lab.grading.lessons import EQUIVALENT, SOLUTIONS, WRONG, Exercise, Lesson
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.parsing import parse_expression
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.mutants import bank
@@ -107,7 +107,7 @@ def _known(lesson: Lesson, exercise: Exercise) -> Iterator[WrongAnswer]:
                 found[mutant.kind] = mutant.wrong
     for kind, what in found.items():
         module = f"__import__('importlib').import_module({kind.__module__!r})"
-        base = parse(f"{module}.{kind.__name__}", mode="eval").body
+        base = parse_expression(f"{module}.{kind.__name__}")
         yield WrongAnswer(exercise.name, what, ast.ClassDef(exercise.name, [base], [], [ast.Pass()], []))
 
 

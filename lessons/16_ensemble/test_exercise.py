@@ -111,7 +111,7 @@ def written(rules, case):
     crashed = "n3" if case == "the leader crashes before it hears of the write" else ""
     parents = ("/parent",) if case == "the client creates the node's parent at the same time" else ()
     path = "".join([*parents, "/node"])
-    answered = talk.create("n1", path, crashed, after=parents) == Code.OK
+    answered = talk.create("n1", path, crashed, parents=parents) == Code.OK
     talk.connect("n2")
     exists = talk.create("n2", path) == Code.NODEEXISTS
     return f"the client {'has' if answered else 'lacks'} its answer, and n2 {'has' if exists else 'lacks'} the node"
