@@ -6,7 +6,7 @@ import os
 import shlex
 import sys
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -59,6 +59,7 @@ def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None) -> No
     start, or stopped after an error. 2: the configuration is invalid.
     """
     from consensus_lab.kernel.bad_input import BadInput
+    from consensus_lab.scenarios.time_limit import rule_limit
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.serve.config import embedded_config, read_config
     from consensus_lab.serve.errors import ServeError
@@ -71,7 +72,9 @@ def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None) -> No
     if peers and chosen.ensemble is None:
         raise BadInput("--peer gives the rules of an ensemble, and this server is on its own: see `zk ensemble`")
     try:
-        run(chosen, server_of(map(load_class, peers)), trace)
+        peer = server_of(map(load_class, peers))
+        with rule_limit() if peers else nullcontext():  # a user's rule that loops for ever stops the server
+            run(chosen, peer, trace)
     except ServeError as error:
         fail(str(error))
 

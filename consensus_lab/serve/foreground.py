@@ -10,11 +10,9 @@ import resource
 import signal
 import sys
 from collections.abc import Callable
-from contextlib import nullcontext
 from pathlib import Path
 
 from consensus_lab.net.interpreter import tune_interpreter
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.serve.config import Config
 from consensus_lab.serve.quorum.member import Member
 from consensus_lab.serve.standalone import Standalone
@@ -56,16 +54,12 @@ def on_signals(ended: asyncio.Event) -> None:
 
 
 def run(config: Config, peer: type[QuorumPeer] = QuorumPeer, recording: Path | None = None) -> None:
-    """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed.
-
-    A rule written by a user may loop for ever: after some seconds it is stopped, and the server, too.
-    """
+    """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed."""
     fill_standard_files()
     tune_interpreter()
     allow_many_files()
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    limit = nullcontext() if peer is QuorumPeer else rule_limit()
-    with asyncio.Runner(loop_factory=loop_factory()) as runner, limit:
+    with asyncio.Runner(loop_factory=loop_factory()) as runner:
         runner.run(serve(config, until=on_signals, peer=peer, recording=recording))
 
 
