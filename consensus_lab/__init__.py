@@ -5,6 +5,6 @@ This module holds the version and imports no layer, so each layer can be used wi
 
 from consensus_lab.old_names import install
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 install()

@@ -19,6 +19,7 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+from consensus_lab import __version__
 from tests.conftest import REPO, needs
 
 pytestmark = pytest.mark.long
@@ -140,7 +141,7 @@ def test_it_is_the_wheel_that_runs(run: Run, fresh: Path):
 def test_the_version_is_printed(run: Run):
     said = run("consensus-lab", "--version")
     assert (said.returncode, said.stderr) == (0, "")
-    assert "0.1.0" in said.stdout
+    assert __version__ in said.stdout
 
 
 def test_the_scenarios_are_listed(run: Run):

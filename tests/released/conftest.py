@@ -1,3 +1,7 @@
-"""The lesson in 0.1.0 is a student's: its tests are run by test_programs.py."""
+"""The lessons in the folders of the releases are students': their tests are run by test_programs.py."""
 
-collect_ignore = ["0.1.0"]
+from pathlib import Path
+
+RELEASES = sorted(Path(__file__).parent.glob("[0-9]*"))
+
+collect_ignore = [release.name for release in RELEASES]

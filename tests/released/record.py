@@ -1,4 +1,4 @@
-"""Record what a version offers: `commands` prints its commands and options, `names` what programs can import from it.
+"""Record what a version offers: its `commands` and options, the `names` that programs import, and its `modules`.
 
 For a new release run this with the package on PYTHONPATH, and keep what it prints beside the files of that release.
 """
@@ -46,6 +46,12 @@ def names() -> Iterator[str]:
     for module, offered in sorted(offers().items()):
         yield module
         yield from (f"{module} {name}{signature(module, name)}" for name in sorted(offered))
+
+
+def modules() -> Iterator[str]:
+    """Every path that can be imported, also those that no page names."""
+    found = (module.name for module in pkgutil.walk_packages(consensus_lab.__path__, "consensus_lab."))
+    return (name for name in found if not name.endswith("__main__"))
 
 
 def offers() -> dict[str, set[str]]:
@@ -102,4 +108,4 @@ def shortened(parameter: inspect.Parameter) -> inspect.Parameter:
 
 
 if __name__ == "__main__":
-    print("\n".join({"commands": commands, "names": names}[sys.argv[1]]()))
+    print("\n".join({"commands": commands, "names": names, "modules": modules}[sys.argv[1]]()))

@@ -3,9 +3,10 @@
 from collections import defaultdict
 from pathlib import Path
 
-from tests.released.record import commands
+import pytest
 
-RECORDED = (Path(__file__).parent / "0.1.0" / "commands.txt").read_text("utf-8").splitlines()
+from tests.released.conftest import RELEASES
+from tests.released.record import commands
 
 
 def choices(lines: list[str]) -> dict[str, set[str]]:
@@ -17,8 +18,9 @@ def choices(lines: list[str]) -> dict[str, set[str]]:
     return found
 
 
-def test_each_option_is_still_there_with_its_choices():
-    now, before = choices(list(commands())), choices(RECORDED)
+@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+def test_each_option_is_still_there_with_its_choices(release: Path):
+    now, before = choices(list(commands())), choices((release / "commands.txt").read_text("utf-8").splitlines())
     lost = {option: sorted(values - now.get(option, set())) for option, values in before.items()}
     assert [option for option in before if option not in now and option.replace(" 1", " -1") not in now] == []
     assert {option: values for option, values in lost.items() if values} == {}

@@ -1,10 +1,11 @@
-"""Files that people stored with a released version open whole: traces, scenarios, journals, a ZooKeeper data folder."""
+"""Files that people stored with a released version open whole: traces, scenarios, journals, data folders, packs."""
 
 import shutil
 from pathlib import Path
 
 import pytest
 
+from consensus_lab.grading.packs import read_pack
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.journal import Journal
@@ -12,11 +13,15 @@ from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.serve.data_dir import DataDir
+from consensus_lab.serve.quorum.heard import read_recordings
+from consensus_lab.serve.quorum.merging import merge
 from consensus_lab.serve.recovery import recover
+from consensus_lab.tui.preferences import Preferences
 from consensus_lab.zookeeper.data_tree import DataTree
 
 STORED = Path(__file__).parent / "0.1.0"
-TRACES = sorted([*STORED.glob("traces/*.trace"), *STORED.glob("lesson/.consensus-lab/*.trace")])
+SECOND = STORED.with_name("0.2.0")
+TRACES = sorted([*STORED.parent.glob("*/traces/*.trace"), *STORED.glob("lesson/.consensus-lab/*.trace")])
 
 
 def named(path: Path) -> str:
@@ -58,3 +63,18 @@ def test_a_zookeeper_server_takes_over_its_data_folder(tmp_path: Path):
         *("/app", "/secret", "/multi", *counted)
     }
     assert (tree.nodes["/app"].data, tree.nodes["/multi"].data) == (b"last", b"2")
+
+
+def test_the_recordings_of_an_ensemble_become_the_run_that_they_were():
+    merged = merge(read_recordings(SECOND.glob("ensemble/server*/heard.jsonl")))
+    stored, _ = load_trace(SECOND / "traces" / "ensemble.trace")
+    assert len(merged.trace) == len(stored.lines)
+
+
+def test_a_pack_holds_its_student_and_her_answers():
+    pack = read_pack(SECOND / "ada-15_server.zip")
+    assert (pack.student, pack.lesson) == ("ada", "15_server")
+
+
+def test_the_settings_of_the_screen_are_read():
+    assert Preferences(SECOND / "screen.json").get("theme") == "textual-light"

@@ -2,18 +2,40 @@
 
 import inspect
 import re
-from pathlib import Path
+from collections import defaultdict
 from typing import Any
 
 import pytest
 
+from tests.released.conftest import RELEASES
+
 RESULTS = {"Failure", "Finding"}
 """Only the package makes these: their fields can be read by the old names, which is enough."""
-RECORDED = (Path(__file__).parent / "0.1.0" / "names.txt").read_text("utf-8").splitlines()
 
 
-@pytest.mark.parametrize("line", RECORDED)
-def test_a_name_can_be_imported_and_takes_the_same_arguments(line: str):
+def recorded() -> dict[str, list[str]]:
+    """The lines of all releases, by the package that they are about."""
+    files = (file for release in RELEASES for file in release.glob("*.txt") if file.stem in ("names", "modules"))
+    found = defaultdict(list)
+    for line in sorted({line for file in files for line in file.read_text("utf-8").splitlines()}):
+        found[".".join(line.split()[0].split(".")[:2])].append(line)
+    return found
+
+
+RECORDED = recorded()
+
+
+@pytest.mark.parametrize("package", RECORDED)
+def test_each_name_can_be_imported_and_takes_the_same_arguments(package: str):
+    for line in RECORDED[package]:
+        try:
+            is_kept(line)
+        except (AssertionError, ImportError) as error:
+            error.add_note(f"released as: {line}")
+            raise
+
+
+def is_kept(line: str) -> None:
     module, name, signature = re.fullmatch(r"(\S+)(?: (\w+)(.*))?", line).groups()
     found: dict[str, Any] = {}
     exec(f"from {module} import {name}" if name else f"import {module}", found)

@@ -7,9 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.serve.quorum.test_local_ensemble import first_of_free_ports
+
 pytestmark = pytest.mark.long
 
 STORED = Path(__file__).parent / "0.1.0"
+SECOND = STORED.with_name("0.2.0")
 
 
 def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
@@ -41,3 +44,25 @@ def test_a_lesson_knows_its_progress_and_is_graded(lesson: Path):
 def test_plain_pytest_runs_the_tests_of_the_lesson(lesson: Path):
     ran = run("-m", "pytest", "-q", "-k", "Counting", folder=lesson)
     assert ran.returncode == 0, ran.stdout
+
+
+def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path):
+    lesson = Path(shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
+    assert "5/5 passed" in run("-m", "consensus_lab", "learn", "list", folder=lesson).stdout
+    assert "13 of 13 points" in run("-m", "consensus_lab", "grade", ".", folder=lesson).stdout
+    ran = run("-m", "pytest", "-q", folder=lesson)
+    assert ran.returncode == 0, ran.stdout
+
+
+def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path):
+    """The logs are stored without most of the zeros at their ends."""
+    folder = shutil.copytree(SECOND / "ensemble", tmp_path / "ensemble")
+    port = first_of_free_ports(3)
+    words = [sys.executable, "-m", "consensus_lab", "zk", "ensemble", "--port", str(port), "--data", str(folder)]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ensemble:
+        try:
+            assert any(": leader" in line for line in ensemble.stdout)
+            asked = ("zk", "shell", f"127.0.0.1:{port}", "-c", "get /app", "-c", "ls /app")
+            assert run("-m", "consensus_lab", *asked, folder=tmp_path).stdout.split() == ["last", "[n0000000000]"]
+        finally:
+            ensemble.communicate("quit\n")
