@@ -54,7 +54,7 @@ bench: $(VENV)/.installed-test
 
 fuzz: $(VENV)/.installed-test
 	@$(PIP) -e '.[fuzz]'
-	@$(BIN)/python -m tests.fuzz $(ARGS)
+	@$(BIN)/python -m tests.parsers $(ARGS)
 
 $(VENV)/.installed: pyproject.toml constraints.txt | $(BIN)/pip
 	@$(PIP) -e .

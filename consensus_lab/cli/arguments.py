@@ -43,7 +43,7 @@ class ContrastName(click.types.StringParamType):
     name = "script"
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-        from consensus_lab.contrast import shipped
+        from consensus_lab.scenarios.contrast import shipped
 
         names = [CompletionItem(name) for name in shipped() if name.startswith(incomplete)]
         return names or [CompletionItem(incomplete, type="file")]

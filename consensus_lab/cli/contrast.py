@@ -28,8 +28,8 @@ def command(what: tuple[str, ...]) -> None:
 
     Exit code 0: success. 1: a decision without faults cost more or less than the textbook says. 2: invalid input.
     """
-    from consensus_lab.contrast import is_own, load_contrast, own_player, perform, rows, shipped
-    from consensus_lab.contrast.result import HEADINGS, Result
+    from consensus_lab.scenarios.contrast import is_own, load_contrast, own_player, perform, rows, shipped
+    from consensus_lab.scenarios.contrast.result import HEADINGS, Result
     from consensus_lab.scenarios.script import ScriptError
 
     own = [own_player(name) for name in what if is_own(name)]

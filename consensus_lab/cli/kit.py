@@ -8,8 +8,8 @@ import click
 
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import OutputFile
+from consensus_lab.grading.authoring.kits import github_repository, gradescope_zip
 from consensus_lab.grading.grade import GraderFailed, try_tests
-from consensus_lab.grading.kits import github_repository, gradescope_zip
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.sim.trace_files import write_whole

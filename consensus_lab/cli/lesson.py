@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import BROKEN, example, is_terminal
-from consensus_lab.grading.lesson_check import LessonReport, check_lesson
+from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson
 from consensus_lab.grading.lessons import EQUIVALENT, Exercise, find_lesson, lesson_in
 
 

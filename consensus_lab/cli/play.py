@@ -60,8 +60,8 @@ def command(scenario: str | None, attach: str | None, step: int | None, web: boo
     if attach is None:
         tui.run(scenario, step=step)
         return
-    from consensus_lab.serve.quorum.following import Following, newest_ensemble
     from consensus_lab.tui.live import LiveSession
+    from consensus_lab.zookeeper.serve.recordings.following import Following, newest_ensemble
 
     followed = Following(Path(attach) if attach else newest_ensemble())
     tui.show(LiveSession(followed.start, followed.news, followed.captions, "a running ensemble"))
@@ -73,7 +73,7 @@ def serve(words: Sequence[str], port: int) -> None:
         from consensus_lab.tui.web import HOST, ScreenServer
     except ImportError:
         fail("--web needs textual-serve: pip install 'consensus-lab[web]'", USAGE)
-    from consensus_lab.serve.local_ensemble import refuse_taken
+    from consensus_lab.zookeeper.serve.local_ensemble import refuse_taken
 
     refuse_taken(port)
     click.echo(f"Open http://{HOST}:{port} in a browser. Ctrl-C ends it.")

@@ -61,11 +61,11 @@ def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None) -> No
     from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.scenarios.time_limit import rule_limit
     from consensus_lab.scenarios.user_modules import load_class
-    from consensus_lab.serve.config import embedded_config, read_config
-    from consensus_lab.serve.errors import ServeError
-    from consensus_lab.serve.foreground import run
-    from consensus_lab.serve.jvm_flags import jvm_flags
-    from consensus_lab.serve.quorum.user_rules import server_of
+    from consensus_lab.zookeeper.serve.configuration.config import embedded_config, read_config
+    from consensus_lab.zookeeper.serve.configuration.jvm_flags import jvm_flags
+    from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
+    from consensus_lab.zookeeper.serve.errors import ServeError
+    from consensus_lab.zookeeper.serve.foreground import run
 
     flags = jvm_flags(os.environ, config)
     chosen = embedded_config({**os.environ, "JVMFLAGS": flags}) if config is None else read_config(config, flags)
@@ -112,11 +112,11 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
     Watch events are printed when they arrive. The settings for TLS and SASL are those of zkCli, in $JVMFLAGS or in a
     file. Exit code 1: a command of a script was refused, or the user was.
     """
-    from consensus_lab.client import NoServer
-    from consensus_lab.client.shell.shell import Shell, history_file
-    from consensus_lab.serve.client_login import client_settings, sasl_options, tls_context
-    from consensus_lab.serve.errors import StoreError
     from consensus_lab.zookeeper.client import AuthFailedError
+    from consensus_lab.zookeeper.connect import NoServer
+    from consensus_lab.zookeeper.serve.errors import StoreError
+    from consensus_lab.zookeeper.serve.security.client_login import client_settings, sasl_options, tls_context
+    from consensus_lab.zookeeper.shell.shell import Shell, history_file
 
     try:
         settings = client_settings(os.environ, configuration)
@@ -165,9 +165,9 @@ def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bo
     from consensus_lab.analysis.linting import read_only
     from consensus_lab.check.lint import is_wrong_on_servers
     from consensus_lab.cli.lint import show
-    from consensus_lab.client import NoServer
-    from consensus_lab.client.recipe_run import run_recipe
     from consensus_lab.scenarios.user_modules import load_recipe
+    from consensus_lab.zookeeper.connect import NoServer
+    from consensus_lab.zookeeper.connect.recipe_run import run_recipe
 
     chosen = load_recipe(recipe)
     if ".py:" in recipe:
@@ -199,7 +199,7 @@ def explain(files: tuple[Path, ...], with_bytes: bool) -> None:
     For a connection, FILE contains what one side has sent, as bytes or as hexadecimal text. In Wireshark, use "Follow
     TCP Stream" and save it as raw. To explain answers in full, name the file with the requests before them.
     """
-    from consensus_lab.serve.explained import explain as read_aloud
+    from consensus_lab.zookeeper.serve.explained import explain as read_aloud
 
     asked: dict[int, Any] = {}
     for file in files:
@@ -223,7 +223,7 @@ def _server(named: str | None) -> Iterator[str]:
         return
     from tempfile import TemporaryDirectory
 
-    from consensus_lab.serve.background import serving
+    from consensus_lab.zookeeper.serve.background import serving
 
     with TemporaryDirectory(prefix="consensus-lab-") as folder, serving(Path(folder), "maxClientCnxns=0") as started:
         yield f"127.0.0.1:{started.port}"
@@ -246,8 +246,8 @@ def merge(recordings: tuple[Path, ...], trace: Path) -> None:
 def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     """Write the trace, and say how much of what was recorded it contains."""
     from consensus_lab.kernel.trace import header_for
-    from consensus_lab.serve.quorum.heard import read_recordings
-    from consensus_lab.serve.quorum.merging import merge
+    from consensus_lab.zookeeper.serve.recordings.merging import merge
+    from consensus_lab.zookeeper.serve.recordings.reading import read_recordings
 
     merged = merge(read_recordings(recordings))
     header = header_for(merged.cast, "a recorded ensemble", "recording")
@@ -288,8 +288,8 @@ def ensemble(
     from tempfile import TemporaryDirectory
 
     from consensus_lab.scenarios.user_modules import load_class
-    from consensus_lab.serve.local_ensemble import WORDS, LocalEnsemble, play
-    from consensus_lab.serve.quorum.user_rules import server_of
+    from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
+    from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble, play
 
     server_of(map(load_class, peers))  # a class that cannot be used is told here, and not by every server
     options = [part for peer in peers for part in ("--peer", absolute(peer))]

@@ -15,13 +15,13 @@ from dataclasses import replace
 from itertools import zip_longest
 from pathlib import Path
 
+from consensus_lab.grading.authoring.lesson_check import with_answers
+from consensus_lab.grading.authoring.wrong_answers import WrongAnswer, equivalent, wrong_answers
 from consensus_lab.grading.grade import MEMORY, PATIENCE, grade
-from consensus_lab.grading.lesson_check import with_answers
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.grading.wrong_answers import WrongAnswer, equivalent, wrong_answers
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, read_text
 

@@ -18,10 +18,10 @@ from consensus_lab.kernel.invariant import View
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import Deliver, RuleFailed
 from consensus_lab.sim.pickers import Seeded
-from consensus_lab.zookeeper.errors import KeeperError
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.claims import clients_of
 from consensus_lab.zookeeper.simulation.messages import Event
+from consensus_lab.zookeeper.wire.errors import KeeperError
 
 CALM = "run for 60 s"
 LIBRARY = "consensus_lab."

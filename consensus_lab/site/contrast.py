@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from consensus_lab.contrast import load_contrast, rows
-from consensus_lab.contrast.result import HEADINGS
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.contrast import load_contrast, rows
+from consensus_lab.scenarios.contrast.result import HEADINGS
 from consensus_lab.site.errors import BuildFailed
 
 

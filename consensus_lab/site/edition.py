@@ -1,6 +1,6 @@
 """The site in another language: its own pages in a folder of its own, over the same figures, scripts and styles.
 
-`site/zh/` holds the translated pages. A page without a translation appears in English, and says so.
+`course/zh/` holds the translated pages. A page without a translation appears in English, and says so.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def add_edition(copy: Path, code: str, config: str, sources: Path) -> Path:
             (pages / file).write_text(text, encoding="utf-8")
         for page in sorted((sources / "pages").glob("*.md")):
             if not (pages / page.name).exists():
-                text = with_entry(_in_english(page.read_text(encoding="utf-8")), "source", f"site/pages/{page.name}")
+                text = with_entry(_in_english(page.read_text(encoding="utf-8")), "source", f"course/pages/{page.name}")
                 (pages / page.name).write_text(text, encoding="utf-8")
         for folder in ("assets", "histories"):
             if (copy / "pages" / folder).is_dir():

@@ -12,7 +12,7 @@ from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.front_matter import body_of, told_by, with_entry
 
-RUNS = Path(__file__).resolve().parents[2] / "site" / "lessons"
+RUNS = Path(__file__).resolve().parents[2] / "course" / "lessons"
 MINUTES = 15
 """For one exercise, with its part of the handout."""
 

@@ -22,8 +22,10 @@ VERSION = "314.0.8"
 """Of Pyodide. Its options to keep and load memory are experimental, so a new version needs a look."""
 FILES = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", "pyodide-lock.json", "README.md")
 FOLDER = "laboratory"
-NEEDED = ("language", "kernel", "protocols", "sim", "check", "scenarios", "laboratory", "mutants", "zookeeper")
+NEEDED = ("language", "kernel", "protocols", "sim", "check", "scenarios", "site/browser", "mutants", "zookeeper")
 """The packages that run in the reader's browser."""
+LEFT_OUT = ("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect", "zookeeper/shell")
+"""The folders in these packages that no figure uses."""
 SAID = ("checker", "reasons", "recipes", "rules", "runs")
 """The catalogues with what they say."""
 
@@ -70,9 +72,10 @@ def npm_package(name: str, version: str) -> Path | str:
 def pack(target: Path) -> None:
     """This package as a zip, with the parts that the laboratory imports. The same sources give the same bytes."""
     package = Path(consensus_lab.__file__).parent
-    files = [package / "__init__.py", package / "old_names.py"]
+    files = [package / "__init__.py", package / "old_names.py", package / "site" / "__init__.py"]
     for part in NEEDED:
         files += (path for path in (package / part).rglob("*") if path.suffix in (".py", ".txt"))
+    files = [path for path in files if not any(path.is_relative_to(package / part) for part in LEFT_OUT)]
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED, compresslevel=9) as packed:
         for path in sorted(files):
             name = zipfile.ZipInfo(path.relative_to(package.parent).as_posix())

@@ -11,7 +11,6 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.concurrency import concurrency_table
 from consensus_lab.site.contrast import contrast_table
 from consensus_lab.site.costs import cost_table
-from consensus_lab.site.course import framed
 from consensus_lab.site.descriptions import described
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.excerpts import excerpt
@@ -19,6 +18,7 @@ from consensus_lab.site.figures import figure, figure_files, scenario_list
 from consensus_lab.site.front_matter import body_of, with_entry
 from consensus_lab.site.handouts import handout_titles, lesson_list
 from consensus_lab.site.linearizability import history_figure
+from consensus_lab.site.page_frame import framed
 from consensus_lab.site.promises import invariant_list
 from consensus_lab.site.recordings import recorded
 from consensus_lab.site.reference import command_list, kernel_reference
@@ -38,7 +38,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "states": statechart,  # PROTOCOL CLASS
     "transitions": transition_table,  # PROTOCOL CLASS
     "source": excerpt,  # PROTOCOL MODULE.NAME
-    "recorded": recorded,  # a run in site/lessons, and which PART of it
+    "recorded": recorded,  # a run in course/lessons, and which PART of it
     "lessons": lesson_list,  # the NUMBER of the first
     "commands": command_list,
     "kernel": kernel_reference,
@@ -74,7 +74,7 @@ def expand_pages(folder: Path, *, figures: bool = False) -> None:
     titles = {page.stem: title_of(text) for page, text in texts.items()} | handout_titles()
     for page, text in texts.items():
         name = f"{folder.name}/{page.name}"
-        headed = with_entry(described(text), "source", f"site/{name}")
+        headed = with_entry(described(text), "source", f"course/{name}")
         whole = expand(framed(headed, name, titles), name)
         page.write_text(whole if page.stem == "glossary" else f"{whole}\n\n{meanings}", encoding="utf-8")
         for file, contents in files_for(text).items() if figures else ():

@@ -1,6 +1,6 @@
 """The bytes of a real run: while the site is built, a client talks to a server, and a relay keeps what both say.
 
-`site/lessons/NAME.py` holds what the client does, as ``async def recipe(zk)``. If it also has ``after_the_cut``, the
+`course/lessons/NAME.py` holds what the client does, as ``async def recipe(zk)``. If it also has ``after_the_cut``, the
 relay cuts the connection in between. With ``SERVERS = 3`` there is an ensemble: the client begins at the first server,
 and continues at the last one after the cut.
 """
@@ -20,13 +20,13 @@ from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import Any
 
-from consensus_lab.client import connect
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.serve.background import BackgroundServer, serving, serving_together
-from consensus_lab.serve.explained import Piece, explain
 from consensus_lab.site.errors import BuildFailed
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.serve.background import BackgroundServer, serving, serving_together
+from consensus_lab.zookeeper.serve.explained import Piece, explain
 
-SCRIPTS = Path(__file__).resolve().parents[2] / "site" / "lessons"
+SCRIPTS = Path(__file__).resolve().parents[2] / "course" / "lessons"
 SMALL = ("preAllocSize=1", "snapCount=1000")
 """Settings of the server: its log grows by 1 kB at a time, and not by 64 MB."""
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from consensus_lab.contrast import PLAYERS, Player, load_contrast, shipped
-from consensus_lab.contrast.script import Performance
 from consensus_lab.grading.difference_from_library import with_library_classes
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.contrast import PLAYERS, Player, load_contrast, shipped
+from consensus_lab.scenarios.contrast.script import Performance
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.tui.session import Session

@@ -1,4 +1,7 @@
-"""A ZooKeeper server as a pure state machine: requests and the time go in, replies and log records come out.
+"""All of ZooKeeper, after Apache ZooKeeper 3.9.
 
-It uses no sockets, files, clocks or random numbers: `consensus_lab.serve` does. It follows Apache ZooKeeper 3.9.
+The folders named by nouns are pure: they use no sockets, files, clocks or random numbers. `wire` has the formats,
+`core` a single server, `quorum` a server in an ensemble, `client` and `recipes` the other side, and `simulation` puts
+them into a simulated world. `serve` and `connect` run the server and the client on a real machine, and `shell` reads
+a person's commands.
 """

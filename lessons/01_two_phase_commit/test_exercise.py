@@ -8,10 +8,10 @@ reason, and writes a trace that you can open.
 
 import pytest
 
-from consensus_lab.grading import prediction_stories, schedule_games
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.stories import prediction_stories, schedule_games
 from consensus_lab.kernel import View, invariant
 from consensus_lab.protocols.commitment import termination as everyone_decides
 from consensus_lab.protocols.two_phase_commit import cast

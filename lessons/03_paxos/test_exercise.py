@@ -8,10 +8,10 @@ storm, the invariants must hold (see the README). A failure names rule, step and
 import pytest
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.prediction_stories import PAXOS_QUESTIONS
-from consensus_lab.grading.schedule_games import PAXOS
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.vote_stories import TWO_OLD_VOTES_AND_A_NEW_ONE
+from consensus_lab.grading.stories.prediction_stories import PAXOS_QUESTIONS
+from consensus_lab.grading.stories.schedule_games import PAXOS
+from consensus_lab.grading.stories.vote_stories import TWO_OLD_VOTES_AND_A_NEW_ONE
 from consensus_lab.mutants.paxos.stories import ONE_VOTE_FOR_THE_FIRST
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.sim.conditions import ROUGH

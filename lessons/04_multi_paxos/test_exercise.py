@@ -9,17 +9,17 @@ trace that you can open.
 import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
-from consensus_lab.grading.prediction_stories import (
+from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.schedules import played
+from consensus_lab.grading.stories.prediction_stories import (
     LED_BY_S1,
     MULTI_PAXOS,
     RED_IS_PROPOSED,
     S2_TAKES_OVER,
     SLOTS_1_AND_3_ARE_CHOSEN,
 )
-from consensus_lab.grading.predictions import foretold
-from consensus_lab.grading.schedule_games import multi_paxos_games
-from consensus_lab.grading.schedules import played
-from consensus_lab.grading.vote_stories import (
+from consensus_lab.grading.stories.schedule_games import multi_paxos_games
+from consensus_lab.grading.stories.vote_stories import (
     A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,
     A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT,
     THE_NEXT_LEADER_HEARS_OF_BOTH,

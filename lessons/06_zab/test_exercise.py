@@ -8,10 +8,10 @@ invariants must hold (see the README). A failure names the rule, the step and th
 import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
-from consensus_lab.grading.prediction_stories import N1_COMES_BACK, ZAB
 from consensus_lab.grading.predictions import foretold
-from consensus_lab.grading.schedule_games import zab_games
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.stories.prediction_stories import N1_COMES_BACK, ZAB
+from consensus_lab.grading.stories.schedule_games import zab_games
 from consensus_lab.protocols.zab import cast
 
 points = pytest.mark.points

@@ -6,14 +6,14 @@ first line of this file tells the grader which lesson it belongs to.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.zookeeper.acl import Ids
-from consensus_lab.zookeeper.acl_cache import AccessList
-from consensus_lab.zookeeper.authority import Authority
 from consensus_lab.zookeeper.client import BadVersionError, again  # noqa: F401 - for your answers
-from consensus_lab.zookeeper.data_node import DataNode
-from consensus_lab.zookeeper.errors import Code, KeeperError  # noqa: F401
-from consensus_lab.zookeeper.processors.prep import PrepRequestProcessor
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.acl_cache import AccessList
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.naming import Counter
+from consensus_lab.zookeeper.wire.errors import Code, KeeperError  # noqa: F401
 
 
 class Forecast(Prediction):

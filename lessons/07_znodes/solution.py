@@ -4,14 +4,14 @@
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.zookeeper.acl import Ids
-from consensus_lab.zookeeper.acl_cache import AccessList
-from consensus_lab.zookeeper.authority import Authority
 from consensus_lab.zookeeper.client import BadVersionError, again
-from consensus_lab.zookeeper.data_node import DataNode
-from consensus_lab.zookeeper.errors import Code, KeeperError
-from consensus_lab.zookeeper.processors.prep import PrepRequestProcessor
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.acl_cache import AccessList
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.naming import Counter
+from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 
 
 class Forecast(Prediction):

@@ -14,12 +14,12 @@ from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule, same_answers
 from consensus_lab.grading.single_call import Case, same_results
-from consensus_lab.grading.zookeeper_stories import ZNODES
-from consensus_lab.zookeeper.acl_cache import ANYONE
-from consensus_lab.zookeeper.opcodes import Perms
-from consensus_lab.zookeeper.records import ACL, Id
-from consensus_lab.zookeeper.settings import Settings
+from consensus_lab.grading.stories.zookeeper_stories import ZNODES
+from consensus_lab.zookeeper.core.acl_cache import ANYONE
+from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.simulation.messages import Create, SetData
+from consensus_lab.zookeeper.wire.opcodes import Perms
+from consensus_lab.zookeeper.wire.records import ACL, Id
 
 points = pytest.mark.points
 NUMBERED = "submit c1 Create('/queue/n-', mode=CreateMode.PERSISTENT_SEQUENTIAL)"

@@ -6,7 +6,7 @@ Others are made from solution.py by one small change.
 from solution import Guard, Increment, NumberingProcessor
 
 from consensus_lab.zookeeper.client import BadVersionError, again
-from consensus_lab.zookeeper.opcodes import Perms
+from consensus_lab.zookeeper.wire.opcodes import Perms
 
 
 class CountsChildren(NumberingProcessor):
@@ -97,5 +97,6 @@ class MoreIsBetter(Guard):
 
 class AdminAll(Guard):
     """takes the permission to administer for all permissions"""
+
     def grants(self, acl, perms, ids):
         return any(entry.perms & (perms | Perms.ADMIN) and self.means(entry.id, ids) for entry in acl)

@@ -10,11 +10,11 @@ from collections.abc import Collection
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client import Watcher, again  # noqa: F401 - some are for your answers
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager, WatchKind
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.errors import Code  # noqa: F401
-from consensus_lab.zookeeper.opcodes import EventType, OpCode
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.watches import Mode, WatchManager  # noqa: F401
 from consensus_lab.zookeeper.recipes.configuration import Follower
-from consensus_lab.zookeeper.watches import Mode, WatchManager  # noqa: F401
+from consensus_lab.zookeeper.wire.errors import Code  # noqa: F401
+from consensus_lab.zookeeper.wire.opcodes import EventType, OpCode
 
 
 class Forecast(Prediction):

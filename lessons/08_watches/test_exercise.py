@@ -14,12 +14,12 @@ from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule, same_answers
 from consensus_lab.grading.single_call import Case, same_results
-from consensus_lab.grading.zookeeper_stories import WATCHED
+from consensus_lab.grading.stories.zookeeper_stories import WATCHED
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.zookeeper.core.watches import Mode
 from consensus_lab.zookeeper.simulation.messages import Create, SetData
-from consensus_lab.zookeeper.watches import Mode
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 points = pytest.mark.points
 

@@ -6,7 +6,7 @@ Others are made from solution.py by one small change.
 from solution import NewestFollower, RememberingTree, WatchTable
 
 from consensus_lab.zookeeper.client import Watcher, again
-from consensus_lab.zookeeper.opcodes import EventType
+from consensus_lab.zookeeper.wire.opcodes import EventType
 
 
 class Keeps(WatchTable):

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.numbers import int64  # noqa: F401 - for your answers
-from consensus_lab.zookeeper.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.wire.numbers import int64  # noqa: F401 - for your answers
 
 
 class Forecast(Prediction):

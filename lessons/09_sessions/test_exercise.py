@@ -12,11 +12,11 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, same_answers
-from consensus_lab.grading.zookeeper_stories import SESSIONS
+from consensus_lab.grading.stories.zookeeper_stories import SESSIONS
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider
-from consensus_lab.zookeeper.sessions import SessionTracker
+from consensus_lab.zookeeper.core.sessions import SessionTracker
 
 points = pytest.mark.points
 

@@ -6,7 +6,7 @@ Others are made from solution.py by one small change.
 from solution import Buckets, ForgettingTree, SessionList, WatchfulClient
 
 from consensus_lab.zookeeper.client.send_thread import Due
-from consensus_lab.zookeeper.numbers import int64
+from consensus_lab.zookeeper.wire.numbers import int64
 
 
 class NoSign(SessionList):
@@ -49,6 +49,7 @@ class Wakes(SessionList):
 
 class KeepsTimeout(SessionList):
     """gives every session four seconds, whatever its timeout is"""
+
     def touch(self, id, timeout, now):
         session = self.sessions.get(id)
         if session is None or session.closing:
@@ -88,6 +89,7 @@ class WaitsTooLong(WatchfulClient):
 
 class FixedSeconds(WatchfulClient):
     """assumes that a session's timeout is twelve seconds"""
+
     def due(self, now):
         if now - self.last_heard >= 8:
             return Due.ANOTHER_SERVER

@@ -9,19 +9,19 @@ from itertools import product
 
 import pytest
 
-from consensus_lab.grading.beside_kazoo import shares_root
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, same_answers
-from consensus_lab.grading.zookeeper_stories import LOST_CALLS, ORDER
+from consensus_lab.grading.servers.beside_kazoo import shares_root
+from consensus_lab.grading.stories.zookeeper_stories import LOST_CALLS, ORDER
 from consensus_lab.zookeeper.client.cnxn import ClientSession
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
-from consensus_lab.zookeeper.opcodes import OpCode
 from consensus_lab.zookeeper.recipes import locks
 from consensus_lab.zookeeper.simulation.claims import served
 from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 points = pytest.mark.points
 SERVERS = [ServerAddress(name, 2181) for name in ("zk1", "zk2", "zk3")]

@@ -9,12 +9,12 @@ server, and another client on it uses kazoo.
 
 import pytest
 
-from consensus_lab.grading.beside_kazoo import shares_services
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule
+from consensus_lab.grading.servers.beside_kazoo import shares_services
 from consensus_lab.grading.single_call import Case, same_results
-from consensus_lab.grading.zookeeper_stories import NUMBERS
+from consensus_lab.grading.stories.zookeeper_stories import NUMBERS
 from consensus_lab.zookeeper.simulation.messages import Create
 
 points = pytest.mark.points

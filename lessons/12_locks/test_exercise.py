@@ -9,16 +9,16 @@ another client on it uses kazoo's lock.
 
 import pytest
 
-from consensus_lab.grading.beside_kazoo import shares_lock
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, events_heard, every_schedule
+from consensus_lab.grading.servers.beside_kazoo import shares_lock
 from consensus_lab.grading.single_call import Case, Lost, same_results
-from consensus_lab.grading.zookeeper_stories import LOCKS
-from consensus_lab.zookeeper.opcodes import CreateMode
+from consensus_lab.grading.stories.zookeeper_stories import LOCKS
 from consensus_lab.zookeeper.recipes.locks import write_alone
 from consensus_lab.zookeeper.simulation.claims import served
 from consensus_lab.zookeeper.simulation.messages import Create, Delete
+from consensus_lab.zookeeper.wire.opcodes import CreateMode
 
 points = pytest.mark.points
 SEEDS = 25

@@ -8,12 +8,12 @@ a client waits for ever. `shares_election` starts a real server, and another cli
 
 import pytest
 
-from consensus_lab.grading.beside_kazoo import shares_election
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import clients, every_schedule
+from consensus_lab.grading.servers.beside_kazoo import shares_election
 from consensus_lab.grading.single_call import Case, same_results
-from consensus_lab.grading.zookeeper_stories import MASTERS
+from consensus_lab.grading.stories.zookeeper_stories import MASTERS
 from consensus_lab.zookeeper.simulation.messages import Create, SetData
 
 points = pytest.mark.points

@@ -5,12 +5,12 @@ what each rule must do and what you can use. The first line of this file tells t
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.zookeeper.change_record import ChangeRecord  # noqa: F401 - some are for your answers
-from consensus_lab.zookeeper.changes import OutstandingChanges
-from consensus_lab.zookeeper.connection import Connection, Follower, Read  # noqa: F401
-from consensus_lab.zookeeper.data_node import DataNode
-from consensus_lab.zookeeper.jute import OutputArchive
-from consensus_lab.zookeeper.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.change_record import ChangeRecord  # noqa: F401 - some are for your answers
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
+from consensus_lab.zookeeper.core.connection import Connection, Follower, Read  # noqa: F401
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.wire.jute import OutputArchive
 
 
 class Forecast(Prediction):

@@ -4,12 +4,12 @@
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.zookeeper.change_record import ChangeRecord
-from consensus_lab.zookeeper.changes import OutstandingChanges
-from consensus_lab.zookeeper.connection import Connection, Follower, Read
-from consensus_lab.zookeeper.data_node import DataNode
-from consensus_lab.zookeeper.jute import OutputArchive
-from consensus_lab.zookeeper.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.change_record import ChangeRecord
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
+from consensus_lab.zookeeper.core.connection import Connection, Follower, Read
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.wire.jute import OutputArchive
 
 
 class Forecast(Prediction):

@@ -9,10 +9,10 @@ import pytest
 
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.recipe_checks import same_answers
-from consensus_lab.grading.slow_disk import told
-from consensus_lab.grading.zookeeper_stories import POWER_FAILURES
-from consensus_lab.zookeeper.records import ConnectRequest, Id
+from consensus_lab.grading.servers.slow_disk import told
+from consensus_lab.grading.stories.zookeeper_stories import POWER_FAILURES
 from consensus_lab.zookeeper.simulation.messages import Create, Delete, GetData, SetData
+from consensus_lab.zookeeper.wire.records import ConnectRequest, Id
 
 points = pytest.mark.points
 

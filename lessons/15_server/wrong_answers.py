@@ -5,7 +5,7 @@ Others are made from solution.py by one small change.
 
 from solution import Foresight, OrderlyConnection, PatientProcessor, Writer
 
-from consensus_lab.zookeeper.connection import Follower
+from consensus_lab.zookeeper.core.connection import Follower
 
 
 class EmptyForNone(Writer):

@@ -8,21 +8,21 @@ from itertools import product
 
 import pytest
 
-from consensus_lab.grading.apache import classes
-from consensus_lab.grading.ensemble_talk import Talk
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
-from consensus_lab.grading.real_ensemble import carried
 from consensus_lab.grading.recipe_checks import same_answers
-from consensus_lab.grading.zookeeper_stories import QUORUMS
+from consensus_lab.grading.servers.apache import classes
+from consensus_lab.grading.servers.ensemble_talk import Talk
+from consensus_lab.grading.servers.real_ensemble import carried
+from consensus_lab.grading.stories.zookeeper_stories import QUORUMS
 from consensus_lab.protocols.zab import cast
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.framing import framed
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.records import ConnectRequest
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.settings import Now, Settings
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 points = pytest.mark.points
 STORM = {"seeds": 8, "steps": 400}

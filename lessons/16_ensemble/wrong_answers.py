@@ -6,11 +6,11 @@ Others are made from solution.py by one small change.
 from solution import AnyServer, HonestTree, MyEnsemble, MyPeer
 
 from consensus_lab.protocols.zab.messages import REVALIDATE, Txn, Zxid
-from consensus_lab.zookeeper.jute import decode
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.zookeeper.core.txns import encode_txn
 from consensus_lab.zookeeper.quorum.notifications import long_of
-from consensus_lab.zookeeper.records import CreateRequest, CreateTxn
-from consensus_lab.zookeeper.txns import encode_txn
+from consensus_lab.zookeeper.wire.jute import decode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import CreateRequest, CreateTxn
 
 
 class LargestNumber(MyPeer):

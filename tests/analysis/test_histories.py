@@ -13,7 +13,6 @@ from consensus_lab.analysis.histories import Answer, Call, Reading, called, hist
 from consensus_lab.check.linearizability import HistoryRuling, Recorder, judge
 from consensus_lab.check.linearizability.models import KeyValue, Register
 from consensus_lab.cli import main
-from consensus_lab.cluster.cluster import Cluster
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.kernel import Address, Cast, Context, Process, message, upon
 from consensus_lab.kernel.trace import header_for
@@ -22,6 +21,7 @@ from consensus_lab.net.events import Answered, Event
 from consensus_lab.protocols.multi_paxos import messages as words
 from consensus_lab.protocols.multi_paxos.messages import Add, Get, Put
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
+from consensus_lab.scenarios.on_tcp.cluster import Cluster
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Choice, Submit, Sync, World, WorldStep

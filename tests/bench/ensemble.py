@@ -25,7 +25,7 @@ from typing import NamedTuple
 from tests.bench.zookeeper import markdown_line, plain_line, resident
 from tests.ensemble.servers import APACHE, OURS, Ensemble, ensemble
 from tests.patience import PATIENCE
-from tests.serve.apache import JAR
+from tests.zookeeper.serve.apache import JAR
 
 KINDS = ("get", "set", "create")
 LOAD = ("-c", "32", "-w", "64", "-k", "50")  # connections, requests in flight on each, nodes

@@ -20,8 +20,8 @@ import uvloop
 from kazoo.client import KazooClient
 
 from consensus_lab.check import Falsified, explore
-from consensus_lab.client import connect
-from consensus_lab.client.recipe_run import run_recipe
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.connect.recipe_run import run_recipe
 from consensus_lab.zookeeper.recipes import locks
 from consensus_lab.zookeeper.simulation import cast
 from tests.interop.server import server_process

@@ -22,7 +22,6 @@ from itertools import count
 from pathlib import Path
 from typing import Any, cast
 
-from consensus_lab.cluster.role_main import network_of
 from consensus_lab.kernel import CLIENT, Address, Cast
 from consensus_lab.kernel.trace import read_parameters, write_parameters
 from consensus_lab.net.framing import Frames, framed, framed_lines
@@ -36,6 +35,7 @@ from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Put, Reply, Request
 from consensus_lab.protocols.zab import application
 from consensus_lab.protocols.zab.messages import Response, WriteRequest
+from consensus_lab.scenarios.on_tcp.role_main import network_of
 
 VALUE = "x" * 100
 COMMITS = {128: 20_000, 1: 1_000}  # by how many are outstanding

@@ -28,8 +28,8 @@ from pathlib import Path
 from statistics import median
 from textwrap import fill
 
-from tests.serve.apache import JAR, reserved_port
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.apache import JAR, reserved_port
+from tests.zookeeper.serve.wire import four_letters
 
 CELLS = {  # what zkload is told: the kind of request, connections, requests in flight on each
     "get 1x1": ("get", 1, 1),

@@ -11,13 +11,15 @@ import sys
 import time
 from collections.abc import Callable
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.framing import framed
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     CreateRequest,
     ExistsRequest,
@@ -26,8 +28,6 @@ from consensus_lab.zookeeper.records import (
     RequestHeader,
     SetDataRequest,
 )
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.settings import Now, Settings
 
 CONNECTIONS = 8
 IN_FLIGHT = 32

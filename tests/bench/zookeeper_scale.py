@@ -23,17 +23,17 @@ from functools import cache
 from pathlib import Path
 from statistics import median
 
-from consensus_lab.serve.data_dir import DataDir
-from consensus_lab.serve.snapshot_file import write_snapshot
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import ConnectRequest, CreateRequest, CreateTxn, ExistsRequest, RequestHeader
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
+from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest, CreateTxn, ExistsRequest, RequestHeader
 from tests.bench.zookeeper import Command, apache_command, our_command, resident, running
-from tests.serve.apache import JAR
-from tests.serve.wire import Wire
+from tests.zookeeper.serve.apache import JAR
+from tests.zookeeper.serve.wire import Wire
 
 DATA = b"x" * 100
 MILLION = 1_000_000

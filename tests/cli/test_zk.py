@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import CreateRequest
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import CreateRequest
 from tests.patience import PATIENCE
-from tests.serve.apache import Apache, reserved_port, wait_until_it_serves
-from tests.serve.serving import config_in, serving
-from tests.serve.wire import OPEN, Closed, Wire
+from tests.zookeeper.serve.apache import Apache, reserved_port, wait_until_it_serves
+from tests.zookeeper.serve.serving import config_in, serving
+from tests.zookeeper.serve.wire import OPEN, Closed, Wire
 
 COMMAND = [sys.executable, "-m", "consensus_lab", "zk", "serve"]
 STEPS = "configuration, purge task, statistics, data, network, session tracker, processors, metrics, serving"
@@ -47,7 +47,7 @@ def port_in(said: list[str]) -> int:
 
 @pytest.mark.parametrize("file", [os.devnull, __file__])
 def test_an_ensemble_in_the_background_has_no_typed_lines(file: str) -> None:
-    code = "import asyncio, consensus_lab.serve.local_ensemble as e; print(asyncio.run(e.typed_lines()))"
+    code = "import asyncio, consensus_lab.zookeeper.serve.local_ensemble as e; print(asyncio.run(e.typed_lines()))"
     with Path(file).open() as given:
         asked = subprocess.run([sys.executable, "-c", code], stdin=given, capture_output=True, text=True, check=True)
     assert (asked.stdout, asked.stderr) == ("None\n", "")
@@ -55,7 +55,7 @@ def test_an_ensemble_in_the_background_has_no_typed_lines(file: str) -> None:
 
 HANGS_UP = """
 import asyncio, signal
-from consensus_lab.serve.local_ensemble import play
+from consensus_lab.zookeeper.serve.local_ensemble import play
 
 class Ensemble:
     async def run(self, lines):

@@ -43,7 +43,7 @@ def environment(folder: Path, version: str, *wanted: str) -> str:
 
 def test_the_lowest_versions_work(tmp_path: Path):
     python = environment(tmp_path, "3.12", *map(lowest, requirements()), TOOLS)
-    run_short_set(python, {}, "tests/serve/test_metrics.py", "tests/serve/test_tls.py")
+    run_short_set(python, {}, "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
 
 
 def test_the_tested_versions_work_with_the_newest_python(tmp_path: Path):

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 from tests.conftest import missing, needs
 from tests.ensemble.servers import APACHE
 from tests.patience import PATIENCE
-from tests.serve.apache import JAR
+from tests.zookeeper.serve.apache import JAR
 
 
 @contextmanager

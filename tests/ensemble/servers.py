@@ -12,10 +12,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from consensus_lab.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from tests.patience import PATIENCE
-from tests.serve.apache import JARS
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.apache import JARS
+from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE = "o", "a"
 ROLES = "participant", "observer"

@@ -11,7 +11,7 @@ from kazoo.exceptions import ZookeeperError
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import ensemble
 from tests.patience import until
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.wire import four_letters
 
 pytestmark = pytest.mark.long
 

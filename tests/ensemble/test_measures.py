@@ -10,7 +10,7 @@ import pytest
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import ensemble
 from tests.patience import until
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.wire import four_letters
 
 pytestmark = pytest.mark.long
 

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.serve.local_ensemble import free_ports
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
-from consensus_lab.zookeeper.records import ConnectRequest, CreateRequest
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
-from tests.serve.wire import OPEN, Wire, four_letters
+from tests.zookeeper.serve.wire import OPEN, Wire, four_letters
 
 pytestmark = pytest.mark.long
 

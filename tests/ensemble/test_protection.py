@@ -9,7 +9,7 @@ import pytest
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
-from tests.serve.stores import make_store
+from tests.zookeeper.serve.stores import make_store
 
 pytestmark = pytest.mark.long
 

@@ -11,18 +11,18 @@ from kazoo.client import KazooClient, KeeperState
 from kazoo.exceptions import NotReadOnlyCallError
 from kazoo.handlers.threading import KazooTimeoutError
 
-from consensus_lab.client import connect
-from consensus_lab.serve.local_ensemble import free_ports
 from consensus_lab.zookeeper.client import KeeperState as State
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.client.errors import NotReadOnlyCallError as CannotWrite
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.interop.server import server_process
 from tests.patience import PATIENCE, until
-from tests.serve.apache import reserved_port
-from tests.serve.serving import serving
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.apache import reserved_port
+from tests.zookeeper.serve.serving import serving
+from tests.zookeeper.serve.wire import four_letters
 
 pytestmark = pytest.mark.long
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading.ensemble_clients import JOBS, Work
+from consensus_lab.grading.servers.ensemble_clients import JOBS, Work
 from tests.conftest import missing, needs
 from tests.ensemble.servers import ensemble
 from tests.patience import until
-from tests.serve.apache import JAR
+from tests.zookeeper.serve.apache import JAR
 
 pytestmark = pytest.mark.long
 

@@ -9,7 +9,7 @@ import pytest
 from tests.conftest import missing, needs
 from tests.ensemble.rounds import play
 from tests.ensemble.servers import APACHE, ensemble
-from tests.serve.apache import JAR
+from tests.zookeeper.serve.apache import JAR
 
 pytestmark = pytest.mark.long
 

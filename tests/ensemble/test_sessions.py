@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from consensus_lab.zookeeper.jute import decode
-from consensus_lab.zookeeper.opcodes import CreateMode, EventType, OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.wire.jute import decode
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, EventType, OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     ConnectResponse,
     CreateRequest,
@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.records import (
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
-from tests.serve.wire import OPEN, Wire
+from tests.zookeeper.serve.wire import OPEN, Wire
 
 pytestmark = pytest.mark.long
 

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import LINES, ensemble
 from tests.patience import PATIENCE, until
-from tests.serve.wire import four_letters
+from tests.zookeeper.serve.wire import four_letters
 
 pytestmark = pytest.mark.long
 

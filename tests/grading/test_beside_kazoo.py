@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from consensus_lab.grading.beside_kazoo import shares_election, shares_lock, shares_queue, shares_root, shares_services
 from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.servers.beside_kazoo import (
+    shares_election,
+    shares_lock,
+    shares_queue,
+    shares_root,
+    shares_services,
+)
 from consensus_lab.zookeeper.client import SessionExpiredError, Watcher, again, enter, leave
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn
 from consensus_lab.zookeeper.recipes.election import Master

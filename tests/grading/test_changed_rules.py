@@ -5,9 +5,9 @@ import textwrap
 
 import pytest
 
-from consensus_lab.grading.changed_rules import changes
+from consensus_lab.grading.authoring.changed_rules import changes
+from consensus_lab.grading.authoring.wrong_answers import classes_in
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.grading.wrong_answers import classes_in
 
 PROMISE = """
     if prepare.ballot > self.promised:

@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.grading.lesson_check import LessonReport, check_lesson
+from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson
 from consensus_lab.grading.lessons import Lesson, lesson_in
 
 pytestmark = pytest.mark.long

@@ -9,8 +9,8 @@ from click.testing import CliRunner
 from click.testing import Result as Invoked
 
 from consensus_lab.cli import main
+from consensus_lab.grading.authoring.lesson_check import check_lesson
 from consensus_lab.grading.grade import grade
-from consensus_lab.grading.lesson_check import check_lesson
 from consensus_lab.grading.lessons import CHINESE, EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook

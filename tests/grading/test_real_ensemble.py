@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading.ensemble_clients import Work
-from consensus_lab.grading.real_ensemble import what_went_wrong
+from consensus_lab.grading.servers.ensemble_clients import Work
+from consensus_lab.grading.servers.real_ensemble import what_went_wrong
 
 RAISES = """
 from consensus_lab.protocols.zab.peer import Peer

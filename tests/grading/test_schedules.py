@@ -8,10 +8,10 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.liveness.goals import everyone_decides
+from consensus_lab.grading.authoring.wrong_schedules import WRONG
 from consensus_lab.grading.exercise_checks import NotWritten, Refuted
-from consensus_lab.grading.schedule_games import PAXOS
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played
-from consensus_lab.grading.wrong_schedules import WRONG
+from consensus_lab.grading.stories.schedule_games import PAXOS
 from consensus_lab.mutants.two_phase_commit import CommitsAtTheFirstYes
 from consensus_lab.protocols.commitment import agreement
 from consensus_lab.protocols.two_phase_commit import cast

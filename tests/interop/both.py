@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.interop.server import server_process
-from tests.serve.apache import apache
+from tests.zookeeper.serve.apache import apache
 
 LINES = ("tickTime=200", "extendedTypesEnabled=true")
 BLANKED = (

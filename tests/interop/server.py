@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.patience import PATIENCE
-from tests.serve.apache import reserved_port, wait_until_it_serves
+from tests.zookeeper.serve.apache import reserved_port, wait_until_it_serves
 
 
 @dataclass

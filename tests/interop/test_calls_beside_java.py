@@ -10,8 +10,6 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.client import connect
-from consensus_lab.client.shell.text import EVENTS, STATES
 from consensus_lab.zookeeper.client import (
     ACL,
     AddWatchMode,
@@ -24,9 +22,11 @@ from consensus_lab.zookeeper.client import (
     ZookeeperError,
 )
 from consensus_lab.zookeeper.client.watch_manager import Watching
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.shell.text import EVENTS, STATES
 from tests.conftest import missing, needs
 from tests.interop.server import server_process
-from tests.serve.apache import JAR, JARS, apache
+from tests.zookeeper.serve.apache import JAR, JARS, apache
 
 pytestmark = pytest.mark.long
 

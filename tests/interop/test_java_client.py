@@ -11,8 +11,8 @@ from tests.interop.both import on_both
 from tests.interop.commands import Dialogue, dialogue
 from tests.interop.server import server_process
 from tests.interop.watching import deleted_in_the_end
-from tests.serve.apache import JAR, JARS, reserved_port
-from tests.serve.stores import make_store
+from tests.zookeeper.serve.apache import JAR, JARS, reserved_port
+from tests.zookeeper.serve.stores import make_store
 
 pytestmark = pytest.mark.long
 

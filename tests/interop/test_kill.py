@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.jute import decode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.wire.jute import decode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     CreateRequest,
     ExistsRequest,
@@ -28,7 +28,7 @@ from consensus_lab.zookeeper.records import (
 from tests.interop.server import ServerProcess, server_process
 from tests.interop.twins import request_frame
 from tests.patience import PATIENCE
-from tests.serve.wire import Closed, Wire
+from tests.zookeeper.serve.wire import Closed, Wire
 from tests.zookeeper.service import multi
 
 pytestmark = pytest.mark.long

@@ -14,12 +14,12 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import ZookeeperError as KazooError
 
-from consensus_lab.client import connect
 from consensus_lab.zookeeper.client import AddWatchMode, EventType, Watcher, ZooKeeper, ZookeeperError, again
-from tests.client.test_login import JAAS, SCHEME, use_own_node
+from consensus_lab.zookeeper.connect import connect
 from tests.interop.server import server_process
 from tests.patience import PATIENCE
-from tests.serve.apache import Listener, apache
+from tests.zookeeper.connect.test_login import JAAS, SCHEME, use_own_node
+from tests.zookeeper.serve.apache import Listener, apache
 
 pytestmark = pytest.mark.long
 

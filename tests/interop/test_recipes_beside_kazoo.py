@@ -10,8 +10,8 @@ from contextlib import contextmanager
 import pytest
 from kazoo.client import KazooClient
 
-from consensus_lab.client import connect
 from consensus_lab.zookeeper.client import ZooKeeper
+from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.barriers import Barrier, DoubleBarrier
 from consensus_lab.zookeeper.recipes.election import Election
 from consensus_lab.zookeeper.recipes.locks import Lock, ReadLock, WriteLock
@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.recipes.naming import Counter
 from consensus_lab.zookeeper.recipes.queues import LockingQueue, Queue
 from tests.interop.server import server_process
 from tests.patience import PATIENCE
-from tests.serve.apache import Listener, apache
+from tests.zookeeper.serve.apache import Listener, apache
 
 pytestmark = pytest.mark.long
 

@@ -13,9 +13,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.opcodes import AddWatchMode, OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, OpCode
+from consensus_lab.zookeeper.wire.records import (
     ACL,
     AddWatchRequest,
     AuthPacket,

@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import pytest
 
-from consensus_lab.zookeeper.jute import decode, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import ConnectRequest, ConnectResponse, CreateRequest, ExistsRequest
+from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, ConnectResponse, CreateRequest, ExistsRequest
 from tests.interop.twins import HELLO, Twins, twin_servers
-from tests.serve.wire import OPEN, Closed, Wire
+from tests.zookeeper.serve.wire import OPEN, Closed, Wire
 
 pytestmark = pytest.mark.long
 

@@ -11,11 +11,11 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ACL,
     AddWatchRequest,
     AuthPacket,
@@ -31,7 +31,7 @@ from consensus_lab.zookeeper.records import (
     SetDataRequest,
 )
 from tests.interop.twins import HELLO, Request, Twin, Twins, request_frame, twin_servers
-from tests.serve.wire import Closed, Wire
+from tests.zookeeper.serve.wire import Closed, Wire
 from tests.zookeeper.service import multi
 
 pytestmark = pytest.mark.long

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.client import connect
+from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.services import Instance, instances
 from tests.conftest import missing, needs
 from tests.interop.commands import Dialogue, dialogue
 from tests.interop.server import server_process
 from tests.patience import PATIENCE
-from tests.serve.apache import JARS
+from tests.zookeeper.serve.apache import JARS
 
 pytestmark = pytest.mark.long
 

@@ -11,7 +11,7 @@ import pytest
 
 from tests.interop.commands import dialogue
 from tests.interop.test_java_client import by_thread, client_of, connect
-from tests.serve.apache import apache
+from tests.zookeeper.serve.apache import apache
 
 pytestmark = pytest.mark.long
 

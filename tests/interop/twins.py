@@ -16,9 +16,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.zookeeper.jute import JuteError, decode, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     DeleteRequest,
     GetChildren2Response,
@@ -27,8 +27,8 @@ from consensus_lab.zookeeper.records import (
     RequestHeader,
 )
 from tests.interop.server import server_process
-from tests.serve.apache import apache
-from tests.serve.wire import Closed, Wire
+from tests.zookeeper.serve.apache import apache
+from tests.zookeeper.serve.wire import Closed, Wire
 
 HOUR = 3_600_000  # ms: a session that a server cut off must not end meanwhile, for its end takes a zxid
 HELLO = ConnectRequest(0, 0, HOUR, 0, bytes(16), False)

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import ExistsRequest
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ExistsRequest
 from tests.patience import until
-from tests.serve.wire import Wire
+from tests.zookeeper.serve.wire import Wire
 
 
 @contextmanager

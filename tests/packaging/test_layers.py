@@ -10,8 +10,9 @@ import pytest
 from tests.conftest import REPO
 
 LAYERS = (
-    *("old_names", "kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios", "serve"),
-    *("cluster", "mutants", "laboratory", "contrast", "grading", "analysis", "sweep", "tui", "site", "cli"),
+    *("old_names", "kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios"),
+    *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "client", "recipes", "simulation", "serve")),
+    *("mutants", "grading", "analysis", "sweep", "tui", "site", "cli"),
 )
 
 
@@ -49,7 +50,9 @@ def test_an_empty_package_keeps_the_contract(empty_package: Path):
         ("check", "from .. import protocols", "consensus_lab.check is not allowed to import consensus_lab.protocols"),
         ("net", "from .. import zookeeper", "consensus_lab.net is not allowed to import consensus_lab.zookeeper"),
         ("sim", "import random", "consensus_lab.sim is not allowed to import random"),
-        ("zookeeper", "import time", "consensus_lab.zookeeper.intruder is not allowed to import time"),
+        ("zookeeper/core", "import time", "consensus_lab.zookeeper.core is not allowed to import time"),
+        ("zookeeper/quorum", "from ... import net", "zookeeper.quorum is not allowed to import consensus_lab.net"),
+        ("zookeeper/core", "from .. import serve", "core is not allowed to import consensus_lab.zookeeper.serve"),
         ("tui", "from .. import cli", "consensus_lab.tui is not allowed to import consensus_lab.cli"),
         ("attic", "from .. import kernel", "not listed as layers: - consensus_lab.attic"),
     ],

@@ -12,7 +12,7 @@ from tests.conftest import REPO, needs
 
 AT_THE_TOP = {
     *("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
-    *("consensus_lab", "lessons", "tests", "site"),
+    *("consensus_lab", "lessons", "tests", "course"),
     *("pyproject.toml", "constraints.txt", "Makefile", ".ci", ".gitignore", ".gitattributes"),
 }
 LONGEST_FILE = 400

@@ -12,12 +12,12 @@ from consensus_lab.net.journal import Journal
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.serve.data_dir import DataDir
-from consensus_lab.serve.quorum.heard import read_recordings
-from consensus_lab.serve.quorum.merging import merge
-from consensus_lab.serve.recovery import recover
 from consensus_lab.tui.preferences import Preferences
-from consensus_lab.zookeeper.data_tree import DataTree
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.serve.recordings.merging import merge
+from consensus_lab.zookeeper.serve.recordings.reading import read_recordings
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
+from consensus_lab.zookeeper.serve.storage.recovery import recover
 
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.released.conftest import RELEASES
 
 RESULTS = {"Failure", "Finding"}
@@ -59,3 +60,9 @@ def accepts(now: inspect.Signature, before: inspect.Signature) -> None:
     assert [name for name, one in now.parameters.items() if one.kind.value < 2][: len(positional)] == positional
     if not any(one.kind is one.VAR_KEYWORD for one in now.parameters.values()):
         assert set(before.parameters) <= set(now.parameters)
+
+
+def test_a_star_imports_everything_from_an_old_path():
+    found: dict[str, Any] = {}
+    exec("from consensus_lab.zookeeper.opcodes import *", found)
+    assert found["OpCode"] is OpCode

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.serve.quorum.test_local_ensemble import first_of_free_ports
+from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
 
 pytestmark = pytest.mark.long
 

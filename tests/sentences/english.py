@@ -16,24 +16,24 @@ from consensus_lab.check.engine.bounds import FAULTS
 from consensus_lab.check.fuzz import MENU
 from consensus_lab.check.linearizability import HistoryRuling
 from consensus_lab.cli.grade_report import VERDICTS
-from consensus_lab.contrast import load_contrast, shipped
-from consensus_lab.contrast import result as contrast
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pytest_plugin import sentence_of
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.typed_text import key_of, prose
 from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files
+from consensus_lab.scenarios.contrast import load_contrast, shipped
+from consensus_lab.scenarios.contrast import result as contrast
 from consensus_lab.scenarios.polls import read_poll
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import PROSE, header_of, read_beats
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.serve.explained.streams import WITHOUT_NUMBER
 from consensus_lab.site import costs, transitions
 from consensus_lab.tui.keys import GROUPS
 from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
 from consensus_lab.tui.screens.help import SIGNS
 from consensus_lab.tui.screens.hide import VERBS
 from consensus_lab.tui.widgets.lanes import STATUS_SIGNS
+from consensus_lab.zookeeper.serve.explained.streams import WITHOUT_NUMBER
 from consensus_lab.zookeeper.simulation.messages import CHANGES
 from consensus_lab.zookeeper.simulation.requests import KINDS, Exists, GetChildren, GetData
 from tests.sentences.verdicts import COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
@@ -59,7 +59,7 @@ REASONS = (
 )
 """Modules whose texts are shown as they are."""
 PACKAGE = Path(consensus_lab.__file__).parent
-SITE = Path(__file__).resolve().parents[2] / "site"
+SITE = Path(__file__).resolve().parents[2] / "course"
 PLAYER = SITE / "pages" / "player"
 SAID_IN_SCRIPTS = re.compile(r'lab\.tr\("([^"]+)"')
 CHOICES = {"variant": "VARIANTS", "prefer": "KINDS", "reads": "READS", "retry": "RETRY"}
@@ -193,7 +193,7 @@ def _said(call: ast.Call, constants: dict[str, ast.expr]) -> Iterator[str]:
 
 def of_recipes() -> Iterator[Sentence]:
     """What is said of ZooKeeper's messages, of a recipe that runs, and of the files of a server."""
-    yield from of_code("zookeeper", "client", "serve/explained", "language")
+    yield from of_code("zookeeper", "language")
     reads = (read.question for read in (GetData, Exists, GetChildren))
     for text in (*filter(None, KINDS.values()), *reads, *CHANGES.values(), *WITHOUT_NUMBER.values()):
         yield Sentence(text, "a part of a sentence about a message")

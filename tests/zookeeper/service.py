@@ -6,15 +6,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consensus_lab.zookeeper.acl import Ids
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE, AccessList
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.framing import Frames, framed
-from consensus_lab.zookeeper.jute import InputArchive, decode, encode
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
-from consensus_lab.zookeeper.processors.audit import Audit
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.processors.audit import Audit
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.core.txns import LoggedTxn, decode_txn
+from consensus_lab.zookeeper.wire.framing import Frames, framed
+from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import (
     AddWatchRequest,
     CheckVersionRequest,
     ConnectRequest,
@@ -35,9 +38,6 @@ from consensus_lab.zookeeper.records import (
     Stat,
     WatcherEvent,
 )
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.settings import Now, Settings
-from consensus_lab.zookeeper.txns import LoggedTxn, decode_txn
 
 START = 1_700_000_000_000
 """ms since the epoch, when every server under test starts; its other clock then says 500."""

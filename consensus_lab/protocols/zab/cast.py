@@ -23,13 +23,13 @@ from consensus_lab.protocols.zab.application import (
     Put,
     Total,
 )
-from consensus_lab.protocols.zab.configuration import Members
 from consensus_lab.protocols.zab.durability import delivered_is_kept
 from consensus_lab.protocols.zab.history import History
 from consensus_lab.protocols.zab.invariants import EVENTUALLY, INVARIANTS
-from consensus_lab.protocols.zab.members import ChangingPeer, CounterAndMembers
 from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, State, Txn, WriteRequest, Zxid
 from consensus_lab.protocols.zab.peer import Peer
+from consensus_lab.protocols.zab.reconfiguration.configuration import Members
+from consensus_lab.protocols.zab.reconfiguration.members import ChangingPeer, CounterAndMembers
 from consensus_lab.protocols.zab.server import COUNTER_LIMIT, Settings
 
 NAME = "zab"

@@ -36,7 +36,7 @@ from consensus_lab.protocols.zab.application import (
     Removed,
     Total,
 )
-from consensus_lab.protocols.zab.configuration import (
+from consensus_lab.protocols.zab.reconfiguration.configuration import (
     COMMITANDACTIVATE,
     INFORMANDACTIVATE,
     Activated,

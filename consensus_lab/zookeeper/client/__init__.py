@@ -10,7 +10,6 @@ checker. The parts have Apache's names: ConnectStringParser, HostProvider, Clien
 SendThread, EventThread, ClientWatchManager.
 """
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from consensus_lab.zookeeper.client.api import ZooKeeper, again
 from consensus_lab.zookeeper.client.critical_section import enter, leave, write
 from consensus_lab.zookeeper.client.errors import (
@@ -34,8 +33,9 @@ from consensus_lab.zookeeper.client.errors import (
 from consensus_lab.zookeeper.client.states import EventType, KazooState, KeeperState, WatchedEvent, ZnodeStat
 from consensus_lab.zookeeper.client.transaction import Transaction
 from consensus_lab.zookeeper.client.watcher import Watcher
-from consensus_lab.zookeeper.opcodes import AddWatchMode, CreateMode, Perms, WatcherType
-from consensus_lab.zookeeper.records import ACL, Id
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, Perms, WatcherType
+from consensus_lab.zookeeper.wire.records import ACL, Id
 
 __all__ = [
     "ACL",

@@ -10,8 +10,8 @@ from consensus_lab.zookeeper.client.cnxn import AuthInfo, ClientCnxn, Host
 from consensus_lab.zookeeper.client.packet import Reply
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import ZnodeStat
-from consensus_lab.zookeeper.paths import ROOT, is_valid
-from consensus_lab.zookeeper.records import ACL, ClientInfo
+from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
+from consensus_lab.zookeeper.wire.records import ACL, ClientInfo
 
 
 class Administration:

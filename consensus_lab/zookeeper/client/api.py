@@ -23,9 +23,9 @@ from consensus_lab.zookeeper.client.states import STANDS_FOR, KazooState, Keeper
 from consensus_lab.zookeeper.client.transaction import Transaction
 from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.client.watcher import Watcher
-from consensus_lab.zookeeper.opcodes import SEQUENTIAL_MODES, AddWatchMode, CreateMode, WatcherType
-from consensus_lab.zookeeper.paths import ROOT, ancestors
-from consensus_lab.zookeeper.records import ACL
+from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode, CreateMode, WatcherType
+from consensus_lab.zookeeper.wire.paths import ROOT, ancestors
+from consensus_lab.zookeeper.wire.records import ACL
 
 
 class Surroundings(Host, Protocol):
@@ -48,7 +48,7 @@ class Surroundings(Host, Protocol):
 
 
 class ZooKeeper(Administration):
-    """One client. It is made by `consensus_lab.client.connect`, or by the simulator."""
+    """One client. It is made by `consensus_lab.zookeeper.connect.connect`, or by the simulator."""
 
     def __init__(self, cnxn: ClientCnxn, send_thread: SendThread, host: Surroundings) -> None:
         super().__init__(cnxn, send_thread, host)

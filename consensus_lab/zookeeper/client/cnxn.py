@@ -4,7 +4,7 @@ A call becomes a `Packet` and waits in the outgoing queue until the send thread 
 pending queue for its answer. Answers come in the order of the requests. When the connection is lost, every pending call
 fails with ConnectionLoss, because the client cannot know whether it was done. Calls that were never sent wait for the
 next connection. This class has no sockets, clocks or random numbers: a `Host` provides them. The same class runs on
-asyncio (`consensus_lab.client`) and in the simulated world (`consensus_lab.zookeeper.simulation`). (Apache:
+asyncio (`consensus_lab.zookeeper.connect`) and in the simulated world (`consensus_lab.zookeeper.simulation`). (Apache:
 ClientCnxn.java.)
 """
 
@@ -27,9 +27,9 @@ from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet, Reply
 from consensus_lab.zookeeper.client.states import EventType, KeeperState, WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager, Watching
-from consensus_lab.zookeeper.digest_md5 import DigestMd5Client
-from consensus_lab.zookeeper.paths import ROOT
-from consensus_lab.zookeeper.sessions import NO_PASSWORD
+from consensus_lab.zookeeper.core.sessions import NO_PASSWORD
+from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client
+from consensus_lab.zookeeper.wire.paths import ROOT
 
 
 class Host(Protocol):

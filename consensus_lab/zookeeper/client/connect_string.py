@@ -9,7 +9,7 @@ import re
 from typing import NamedTuple
 
 from consensus_lab.kernel.bad_input import BadInput, cited
-from consensus_lab.zookeeper.paths import ROOT, is_valid
+from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 
 DEFAULT_PORT = 2181
 HIGHEST_PORT = 65535

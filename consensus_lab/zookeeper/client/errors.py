@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from consensus_lab.zookeeper.errors import Code
+from consensus_lab.zookeeper.wire.errors import Code
 
 
 class ZookeeperError(Exception):

@@ -7,14 +7,14 @@ from __future__ import annotations
 import struct
 from collections.abc import Sequence
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.client.packet import Packet, Read
 from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.client.watch_manager import Watching, WatchKind
-from consensus_lab.zookeeper.jute import Record, decode, encode, utf8
-from consensus_lab.zookeeper.layouts import Layouts
-from consensus_lab.zookeeper.opcodes import AddWatchMode, CreateMode, OpCode, WatcherType
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.wire.jute import Record, decode, encode, utf8
+from consensus_lab.zookeeper.wire.layouts import Layouts
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode, WatcherType
+from consensus_lab.zookeeper.wire.records import (
     ACL,
     AddWatchRequest,
     CheckWatchesRequest,

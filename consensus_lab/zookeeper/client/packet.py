@@ -11,8 +11,8 @@ from typing import Any, Protocol
 
 from consensus_lab.zookeeper.client.errors import error_for
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager, Watching, WatchKind
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 HEAD = struct.Struct(">iii")
 """The beginning of every request: the length of the rest, xid, type."""

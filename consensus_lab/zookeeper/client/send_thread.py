@@ -15,13 +15,13 @@ from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, AuthInfo, Client
 from consensus_lab.zookeeper.client.packet import HEAD, Packet
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState, WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
-from consensus_lab.zookeeper.digest_md5 import DigestMd5Client, SaslError
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.framing import LENGTH, framed
-from consensus_lab.zookeeper.jute import JuteError, decode, encode
-from consensus_lab.zookeeper.numbers import MAX_INT
-from consensus_lab.zookeeper.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import LENGTH, framed
+from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
+from consensus_lab.zookeeper.wire.numbers import MAX_INT
+from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
+from consensus_lab.zookeeper.wire.records import (
     AuthPacket,
     ConnectRequest,
     ConnectResponse,

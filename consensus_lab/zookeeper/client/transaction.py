@@ -14,9 +14,9 @@ from typing import Any
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.client.errors import error_for
 from consensus_lab.zookeeper.client.packet import Packet
-from consensus_lab.zookeeper.jute import InputArchive, encode
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
-from consensus_lab.zookeeper.records import ACL, CheckVersionRequest, ErrorResponse, MultiHeader
+from consensus_lab.zookeeper.wire.jute import InputArchive, encode
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import ACL, CheckVersionRequest, ErrorResponse, MultiHeader
 
 END = encode(MultiHeader(-1, True, -1))
 STAT_SIZE = operations.STAT.size

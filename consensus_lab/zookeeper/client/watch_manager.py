@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 from enum import Enum
 
 from consensus_lab.zookeeper.client.states import EventType, WatchedEvent
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.opcodes import OpCode, WatcherType
-from consensus_lab.zookeeper.paths import ancestors
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.opcodes import OpCode, WatcherType
+from consensus_lab.zookeeper.wire.paths import ancestors
 
 Watching = Callable[[WatchedEvent], object]
 """A callable that gets an event: a function, or a Watcher."""

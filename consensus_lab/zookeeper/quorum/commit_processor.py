@@ -16,17 +16,17 @@ from itertools import groupby
 from typing import NamedTuple
 
 from consensus_lab.protocols.zab.messages import Txn
-from consensus_lab.zookeeper.acl import Ids
-from consensus_lab.zookeeper.connection import HEADER_SIZE, REPLY, Connection, Served
-from consensus_lab.zookeeper.data_node import STAT
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.numbers import LONG_MASK
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.processors.final import FinalRequestProcessor
-from consensus_lab.zookeeper.replay import Birth, Replay, Write, read_birth, read_write
-from consensus_lab.zookeeper.requests import Request, Row
-from consensus_lab.zookeeper.settings import Now
-from consensus_lab.zookeeper.txns import decode_txn
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Served
+from consensus_lab.zookeeper.core.data_node import STAT
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
+from consensus_lab.zookeeper.core.replay import Birth, Replay, Write, read_birth, read_write
+from consensus_lab.zookeeper.core.requests import Request, Row
+from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.wire.numbers import LONG_MASK
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 _int = struct.Struct(">i").pack
 

@@ -12,18 +12,18 @@ from collections.abc import Iterable, Sequence
 
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.zab.messages import REQUEST
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.jute import JuteError
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.processors.audit import Audit
-from consensus_lab.zookeeper.processors.prep import Ensemble, PrepRequestProcessor
-from consensus_lab.zookeeper.records import CreateSessionTxn, Id
-from consensus_lab.zookeeper.requests import Request, decode_request
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.session_opening import Admit
-from consensus_lab.zookeeper.sessions import Session, SessionTracker
-from consensus_lab.zookeeper.settings import Now, Settings
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.processors.audit import Audit
+from consensus_lab.zookeeper.core.processors.prep import Ensemble, PrepRequestProcessor
+from consensus_lab.zookeeper.core.requests import Request, decode_request
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.session_opening import Admit
+from consensus_lab.zookeeper.core.sessions import Session, SessionTracker
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.wire.jute import JuteError
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import CreateSessionTxn, Id
 
 _timeout = struct.Struct(">i")
 _frame = struct.Struct(">iii")  # length, xid, type

@@ -20,24 +20,24 @@ from functools import partial
 from typing import Any
 
 from consensus_lab.protocols.zab.messages import REQUEST, REVALIDATE, Txn
-from consensus_lab.zookeeper.changes import OutstandingChanges
-from consensus_lab.zookeeper.connection import Connection, Read, Take
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.jute import JuteError, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.processors import Chain
-from consensus_lab.zookeeper.processors.audit import Audit
-from consensus_lab.zookeeper.processors.final import FinalRequestProcessor
-from consensus_lab.zookeeper.processors.hot_writes import TakeRow
-from consensus_lab.zookeeper.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
+from consensus_lab.zookeeper.core.connection import Connection, Read, Take
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.processors import Chain
+from consensus_lab.zookeeper.core.processors.audit import Audit
+from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
+from consensus_lab.zookeeper.core.processors.hot_writes import TakeRow
+from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral
+from consensus_lab.zookeeper.core.server import Decode, Server
+from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
+from consensus_lab.zookeeper.core.sessions import Session, SessionTracker, password
+from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.quorum.commit_processor import Asked, CommitProcessor
-from consensus_lab.zookeeper.records import ConnectRequest, SyncRequest
-from consensus_lab.zookeeper.requests import HERE, Request, creates_ephemeral
-from consensus_lab.zookeeper.server import Decode, Server
-from consensus_lab.zookeeper.session_opening import Admit, SessionOpening
-from consensus_lab.zookeeper.sessions import Session, SessionTracker, password
-from consensus_lab.zookeeper.settings import Now
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.jute import JuteError, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, SyncRequest
 
 _timeout = struct.Struct(">i").pack
 _frame = struct.Struct(">ii").unpack_from  # length, xid

@@ -1,7 +1,7 @@
 """Converts the messages of ZAB to and from the bytes that Apache's learners and leaders exchange.
 
 A packet has a type, a zxid, data and a list of ids, but no total length. Consecutive proposals, commits,
-acknowledgements or requests that arrive in one read become one message: a run (`protocols.zab.runs`). After SNAP comes
+acknowledgements or requests that arrive in one read become one message: a run (`batches`). After SNAP comes
 a whole tree that is not in a packet; `snapshot_stream` reads it. (Apache: QuorumPacket, Leader.java,
 LearnerHandler.java.)
 """
@@ -16,17 +16,17 @@ from itertools import islice
 from typing import Any
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.protocols.zab import configuration
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Txn, Zxid
-from consensus_lab.protocols.zab.runs import Acks, Commits, Informs, Missed, Proposals
-from consensus_lab.zookeeper.jute import NULL, JuteError
+from consensus_lab.protocols.zab.reconfiguration import configuration
+from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import read_text
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
 from consensus_lab.zookeeper.quorum.reconfig import RECONFIG, configuration_of
 from consensus_lab.zookeeper.quorum.txn_check import TYPE, check_txn
+from consensus_lab.zookeeper.wire.jute import NULL, JuteError
 
 PROTOCOL = 0x10000
 REQUEST, PROPOSAL, ACK, COMMIT, PING, REVALIDATE, SYNC, INFORM, COMMITANDACTIVATE = range(1, 10)

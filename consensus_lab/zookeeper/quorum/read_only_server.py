@@ -9,15 +9,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.processors.hot_writes import TakeRow
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.processors.hot_writes import TakeRow
+from consensus_lab.zookeeper.core.server import Decode
+from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
+from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer, ReturningClients
-from consensus_lab.zookeeper.records import ConnectRequest
-from consensus_lab.zookeeper.server import Decode
-from consensus_lab.zookeeper.session_opening import Admit, SessionOpening
-from consensus_lab.zookeeper.settings import Now, Settings
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 
 class ReadOnlyServer(LearningServer):

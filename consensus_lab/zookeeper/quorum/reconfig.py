@@ -13,17 +13,17 @@ from itertools import groupby
 
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.protocols.zab.configuration import INFORMANDACTIVATE
 from consensus_lab.protocols.zab.messages import ZERO, State, Txn, Zxid
-from consensus_lab.protocols.zab.reconfig import ReconfigPeer
-from consensus_lab.protocols.zab.runs import Informs, Missed, Prepared, Proposals, RunPeer
-from consensus_lab.zookeeper.errors import Code, KeeperError
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
+from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
+from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.quorum.batches import Informs, Missed, Prepared, Proposals, RunPeer
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership, read_text
 from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.txn_check import TYPE
-from consensus_lab.zookeeper.records import ReconfigRequest
-from consensus_lab.zookeeper.txns import decode_txn
+from consensus_lab.zookeeper.wire.errors import Code, KeeperError
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ReconfigRequest
 
 RECONFIG = int(OpCode.reconfig).to_bytes(4, "big")
 NO_MACHINE = re.compile(r"0\.0\.0\.0|127\..*|::1?|localhost")

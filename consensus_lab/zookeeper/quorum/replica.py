@@ -15,9 +15,9 @@ from typing import Any, Protocol
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.zab.history import History
 from consensus_lab.protocols.zab.messages import REQUEST, Snapshot, Txn, Zxid
-from consensus_lab.zookeeper.database import Database
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.quorum.notifications import long_of
-from consensus_lab.zookeeper.replay import replay_all
 
 
 class ClientService(Protocol):

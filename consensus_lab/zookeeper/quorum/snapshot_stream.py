@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import struct
 
-from consensus_lab.zookeeper.data_node import DataNode
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.jute import InputArchive, JuteError
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.snapshot import NODE, read_list
 from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.records import StatPersisted
-from consensus_lab.zookeeper.snapshot import NODE, read_list
+from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError
+from consensus_lab.zookeeper.wire.records import StatPersisted
 
 SIGNATURE = b"\0\0\0\x0aBenWasHere"
 END_OF_NODES = b"\0\0\0\x01/"

@@ -9,12 +9,12 @@ from __future__ import annotations
 import struct
 from typing import Any
 
-from consensus_lab.zookeeper.ephemeral_type import MAX_TTL
-from consensus_lab.zookeeper.jute import JuteError
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.paths import SPECIAL
-from consensus_lab.zookeeper.replay import BEHIND_DATA
-from consensus_lab.zookeeper.txns import HEADER, OPEN_LIST, TXN_RECORDS, decode_txn
+from consensus_lab.zookeeper.core.ephemeral_type import MAX_TTL
+from consensus_lab.zookeeper.core.replay import BEHIND_DATA
+from consensus_lab.zookeeper.core.txns import HEADER, OPEN_LIST, TXN_RECORDS, decode_txn
+from consensus_lab.zookeeper.wire.jute import JuteError
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.paths import SPECIAL
 
 _int = struct.Struct(">i").unpack_from
 PATH = HEADER.size + 4

@@ -8,12 +8,12 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Links, Process
 from consensus_lab.kernel.cast import numbered, refuse_unless, told
-from consensus_lab.zookeeper.paths import is_valid
 from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.replaced_parts import refuse_unless_part
 from consensus_lab.zookeeper.simulation.server_process import ZooKeeperServer
 from consensus_lab.zookeeper.simulation.store_process import Store
+from consensus_lab.zookeeper.wire.paths import is_valid
 
 NAME = "zookeeper"
 SERVER: Address = "zk"

@@ -21,9 +21,6 @@ from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.framing import framed
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.records import ConnectResponse
 from consensus_lab.zookeeper.simulation import recipe_errors
 from consensus_lab.zookeeper.simulation.client_view import ClientView, Line, Outcome
 from consensus_lab.zookeeper.simulation.coroutine_state import Incomparable, ValueFreezer
@@ -45,6 +42,9 @@ from consensus_lab.zookeeper.simulation.messages import (
 from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
 from consensus_lab.zookeeper.simulation.replaced_parts import client_parts, replace_parts
 from consensus_lab.zookeeper.simulation.wire import frame_of_answer, frame_of_event, frame_of_request, requests_in
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.records import ConnectResponse
 
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
 """A recipe: a coroutine function, or a class with a coroutine `play(zk)`."""

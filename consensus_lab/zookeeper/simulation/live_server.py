@@ -1,6 +1,6 @@
 """ZooKeeper's real server in a simulated world. It receives and sends messages; see `object_state`.
 
-It is `consensus_lab.zookeeper.server`, unchanged, with a connection for each client. It has no clock: the process
+It is `consensus_lab.zookeeper.core.server`, unchanged, with a connection for each client. It has no clock: the process
 around it reports when a session has been silent for too long.
 """
 
@@ -10,22 +10,22 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.framing import framed
-from consensus_lab.zookeeper.jute import decode, encode
-from consensus_lab.zookeeper.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
-from consensus_lab.zookeeper.paths import PROC
-from consensus_lab.zookeeper.records import ConnectRequest, ConnectResponse
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.sessions import password
-from consensus_lab.zookeeper.settings import Now, Settings
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.sessions import password
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.core.watches import Mode
 from consensus_lab.zookeeper.simulation.messages import Connect, Connected, Create, Expire, HungUp, Logged
 from consensus_lab.zookeeper.simulation.replaced_parts import replace_parts, server_parts
 from consensus_lab.zookeeper.simulation.wire import answer_word, event_word, frame_of_request, frames_in
-from consensus_lab.zookeeper.txns import decode_txn
-from consensus_lab.zookeeper.watches import Mode
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
+from consensus_lab.zookeeper.wire.paths import PROC
+from consensus_lab.zookeeper.wire.records import ConnectRequest, ConnectResponse
 
 NOBODY: Address = ""
 """The session that creates the nodes that exist from the beginning."""

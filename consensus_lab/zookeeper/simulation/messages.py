@@ -1,6 +1,6 @@
 """The messages between a client and the server, short enough for a screen.
 
-On a real connection there are records instead (`consensus_lab.zookeeper.records`), which the real client writes and the
+On a real connection there are records instead (`zookeeper.wire.records`), which the real client writes and the
 real server reads. `wire.py` converts them. Requests and answers need no numbers, because each connection keeps their
 order. Fields with their default value are not shown.
 """
@@ -13,7 +13,7 @@ from consensus_lab.kernel import message
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import EventType
-from consensus_lab.zookeeper.opcodes import AddWatchMode, CreateMode, OpCode
+from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.simulation.described import Compact, Described
 from consensus_lab.zookeeper.simulation.requests import (
     AddWatch,
@@ -35,7 +35,7 @@ from consensus_lab.zookeeper.simulation.requests import (
     Sync,
     _text,
 )
-from consensus_lab.zookeeper.txns import decode_txn
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode
 
 __all__ = [
     "AddWatch", "AddWatchMode", "Auth", "CheckVersion", "CloseSession", "Connect", "Connected", "Create",

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from consensus_lab.kernel.display import Outline
-from consensus_lab.zookeeper.paths import parent_of
 from consensus_lab.zookeeper.simulation.live_server import ServerView, Znode
+from consensus_lab.zookeeper.wire.paths import parent_of
 
 MOST_SHOWN = 20
 """The number of characters that are shown of a node's data."""

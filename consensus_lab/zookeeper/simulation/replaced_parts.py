@@ -10,21 +10,21 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from consensus_lab.kernel.cast import refuse_unless
-from consensus_lab.zookeeper.authority import Authority
-from consensus_lab.zookeeper.changes import OutstandingChanges
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn
 from consensus_lab.zookeeper.client.event_thread import EventThread
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.processors.final import FinalRequestProcessor
-from consensus_lab.zookeeper.processors.prep import PrepRequestProcessor
-from consensus_lab.zookeeper.processors.sync import SyncRequestProcessor
-from consensus_lab.zookeeper.server import Server
-from consensus_lab.zookeeper.sessions import ExpiryQueue, SessionTracker
-from consensus_lab.zookeeper.watches import WatchManager
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
+from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
+from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.core.watches import WatchManager
 
 
 def server_parts(server: Server) -> Iterator[Any]:

@@ -6,8 +6,8 @@ from typing import Any, ClassVar
 
 from consensus_lab.kernel import message
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.opcodes import AddWatchMode, CreateMode
 from consensus_lab.zookeeper.simulation.described import Compact, Described
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode
 
 # -- from a client ---------------------------------------------------------------------------------------------------
 

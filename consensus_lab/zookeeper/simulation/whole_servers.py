@@ -16,10 +16,14 @@ from consensus_lab.protocols.zab.durability import delivered_is_kept
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import REQUEST, ZERO, Snapshot, Txn, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.runs import Prepared
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.replay import replay_all
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.core.snapshot import HEADER, chunks
+from consensus_lab.zookeeper.core.txns import HEADER as TXN_HEADER
+from consensus_lab.zookeeper.quorum.batches import Prepared
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
 from consensus_lab.zookeeper.quorum.membership import read_membership
@@ -30,10 +34,6 @@ from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
 from consensus_lab.zookeeper.quorum.replica import Replica, ServerHistory
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE, SnapshotStream
-from consensus_lab.zookeeper.replay import replay_all
-from consensus_lab.zookeeper.settings import Now, Settings
-from consensus_lab.zookeeper.snapshot import HEADER, chunks
-from consensus_lab.zookeeper.txns import HEADER as TXN_HEADER
 
 START = 1_700_000_000_000
 

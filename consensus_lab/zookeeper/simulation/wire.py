@@ -9,15 +9,18 @@ from collections.abc import Callable, Iterator
 from dataclasses import fields
 from typing import Any
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE, AccessList
-from consensus_lab.zookeeper.acl_text import acl_text, read_acl
 from consensus_lab.zookeeper.client.packet import HEAD
 from consensus_lab.zookeeper.client.send_thread import REPLY
 from consensus_lab.zookeeper.client.states import EVENT_TYPES
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.framing import LENGTH
-from consensus_lab.zookeeper.jute import InputArchive, decode, encode
-from consensus_lab.zookeeper.opcodes import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
+from consensus_lab.zookeeper.core.acl_text import acl_text, read_acl
+from consensus_lab.zookeeper.core.requests import Op, decode_request
+from consensus_lab.zookeeper.simulation import messages as m
+from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
+from consensus_lab.zookeeper.wire.opcodes import (
     AUTH_XID,
     NOTIFICATION_XID,
     PING_XID,
@@ -27,7 +30,7 @@ from consensus_lab.zookeeper.opcodes import (
     CreateMode,
     OpCode,
 )
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.wire.records import (
     AddWatchRequest,
     AuthPacket,
     CheckVersionRequest,
@@ -52,10 +55,7 @@ from consensus_lab.zookeeper.records import (
     SyncRequest,
     WatcherEvent,
 )
-from consensus_lab.zookeeper.records import Stat as StatRecord
-from consensus_lab.zookeeper.requests import Op, decode_request
-from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
+from consensus_lab.zookeeper.wire.records import Stat as StatRecord
 
 Numbers = Callable[[int], int]
 """The number of a session in the simulation, by its real id."""

@@ -8,13 +8,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.states import ZnodeStat
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.opcodes import CreateMode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.requests import decode_request
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import CreateMode
+from consensus_lab.zookeeper.wire.records import (
     Create2Response,
     CreateRequest,
     CreateResponse,
@@ -26,7 +27,6 @@ from consensus_lab.zookeeper.records import (
     SetDataRequest,
     Stat,
 )
-from consensus_lab.zookeeper.requests import decode_request
 
 PATHS = st.text(st.characters(codec="utf-8", exclude_characters="\0"), max_size=8).map("/{}".format)
 INTS = st.integers(-(2**31), 2**31 - 1)

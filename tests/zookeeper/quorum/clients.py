@@ -6,10 +6,11 @@ from dataclasses import dataclass, field
 from random import Random
 
 from consensus_lab.sim import World
-from consensus_lab.zookeeper.framing import Frames, framed
-from consensus_lab.zookeeper.jute import decode, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.simulation.whole_servers import Hears, Says
+from consensus_lab.zookeeper.wire.framing import Frames, framed
+from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     ConnectResponse,
     GetDataRequest,
@@ -19,7 +20,6 @@ from consensus_lab.zookeeper.records import (
     SetDataRequest,
     Stat,
 )
-from consensus_lab.zookeeper.simulation.whole_servers import Hears, Says
 
 PATH = "/zookeeper/quota"
 """A node that every tree has and anybody may write, so nobody has to make one first."""

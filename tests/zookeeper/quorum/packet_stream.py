@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from consensus_lab.zookeeper.data_tree import DataTree
+from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.quorum.packets import PacketReader
 from consensus_lab.zookeeper.quorum.snapshot_stream import SnapshotStream
 

@@ -19,12 +19,12 @@ import threading
 from collections import defaultdict
 from pathlib import Path
 
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
-from consensus_lab.zookeeper.records import ConnectRequest, CreateRequest
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest
 from tests.ensemble.clients import client
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
-from tests.serve.wire import OPEN, Wire
+from tests.zookeeper.serve.wire import OPEN, Wire
 
 EVERY_PROTOCOL = 3  # ETH_P_ALL
 SENT = 4  # PACKET_OUTGOING: loopback shows each packet twice

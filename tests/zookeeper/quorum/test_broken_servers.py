@@ -11,15 +11,15 @@ import pytest
 
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.zab.messages import ACK, Txn, Zxid
-from consensus_lab.protocols.zab.runs import Acks, RunPeer
 from consensus_lab.sim.conditions import STORMY
-from consensus_lab.zookeeper.framing import Frames, framed
-from consensus_lab.zookeeper.jute import encode
+from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.core.watches import WatchManager
+from consensus_lab.zookeeper.quorum.batches import Acks, RunPeer
 from consensus_lab.zookeeper.quorum.learning_server import ForwardingProcessor, LearningServer
-from consensus_lab.zookeeper.records import ReplyHeader
-from consensus_lab.zookeeper.settings import Now
 from consensus_lab.zookeeper.simulation.whole_servers import Hears
-from consensus_lab.zookeeper.watches import WatchManager
+from consensus_lab.zookeeper.wire.framing import Frames, framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.records import ReplyHeader
 from tests.zookeeper.quorum.clients import Client, Write
 from tests.zookeeper.quorum.storms import ROUGH, check_promises, storm
 

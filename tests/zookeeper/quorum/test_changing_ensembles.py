@@ -6,19 +6,19 @@ from dataclasses import dataclass
 from random import Random
 
 from consensus_lab.kernel import Start
-from consensus_lab.protocols.zab.configuration import Activated, Proposed
 from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.protocols.zab.messages import Notification, State, Vote, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.reconfig import ReconfigPeer
+from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Proposed
+from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import CALM, STORMY
 from consensus_lab.sim.pickers import Seeded, steps_of
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.jute import decode, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import ReconfigRequest, ReplyHeader, RequestHeader
 from consensus_lab.zookeeper.simulation.whole_servers import Says, line_of, whole_ensemble
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import ReconfigRequest, ReplyHeader, RequestHeader
 from tests.protocols.zab.running import checked, mended, said, settle
 from tests.protocols.zab.running import told as tell
 from tests.zookeeper.quorum.clients import Client

@@ -5,13 +5,14 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.simulation.whole_servers import txn_of
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     CreateRequest,
     DeleteRequest,
     ExistsRequest,
@@ -19,7 +20,6 @@ from consensus_lab.zookeeper.records import (
     GetDataRequest,
     SetDataRequest,
 )
-from consensus_lab.zookeeper.simulation.whole_servers import txn_of
 from tests.zookeeper.service import Service
 
 

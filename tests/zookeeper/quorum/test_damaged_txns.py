@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.acl_cache import READ_ACL_UNSAFE
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.core.acl_cache import READ_ACL_UNSAFE
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.replay import replay_all
+from consensus_lab.zookeeper.core.settings import Settings
+from consensus_lab.zookeeper.core.txns import HEADER
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.packets import PROPOSAL, PacketReader, packet
-from consensus_lab.zookeeper.records import CreateRequest, DeleteRequest, SetACLRequest, SetDataRequest
-from consensus_lab.zookeeper.replay import replay_all
-from consensus_lab.zookeeper.settings import Settings
-from consensus_lab.zookeeper.txns import HEADER
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import CreateRequest, DeleteRequest, SetACLRequest, SetDataRequest
 from tests.zookeeper.real_servers import TXNS
 from tests.zookeeper.service import Service, check
 

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from consensus_lab.protocols.zab.messages import REQUEST
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.connection import Connection
-from consensus_lab.zookeeper.data_tree import DataTree
-from consensus_lab.zookeeper.database import Database
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.framing import framed
-from consensus_lab.zookeeper.jute import encode
-from consensus_lab.zookeeper.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.sessions import password
+from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
-from consensus_lab.zookeeper.records import ConnectRequest, CreateRequest, RequestHeader, SyncRequest
-from consensus_lab.zookeeper.sessions import password
-from consensus_lab.zookeeper.settings import Now, Settings
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest, RequestHeader, SyncRequest
 
 NOW = Now(1_700_000_000_000, 500)
 

@@ -8,12 +8,13 @@ from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Seeded, steps_of
-from consensus_lab.zookeeper.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.errors import Code
-from consensus_lab.zookeeper.framing import Frames, framed
-from consensus_lab.zookeeper.jute import decode, encode
-from consensus_lab.zookeeper.opcodes import OpCode
-from consensus_lab.zookeeper.records import (
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.simulation.whole_servers import Hears, Says, WholeServer, whole_ensemble
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import Frames, framed
+from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
     ConnectRequest,
     ConnectResponse,
     CreateRequest,
@@ -21,7 +22,6 @@ from consensus_lab.zookeeper.records import (
     ReplyHeader,
     RequestHeader,
 )
-from consensus_lab.zookeeper.simulation.whole_servers import Hears, Says, WholeServer, whole_ensemble
 from tests.protocols.zab.running import settle
 
 FIRST, SECOND = 1, 2  # connections

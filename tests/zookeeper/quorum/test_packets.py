@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State, Vote, Zxid
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
 from consensus_lab.protocols.zab.messages import Txn
-from consensus_lab.protocols.zab.runs import Acks, Commits, Informs, Missed, Proposals
-from consensus_lab.zookeeper.opcodes import OpCode
+from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
+from consensus_lab.zookeeper.core.txns import encode_txn
+from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import read_membership
 from consensus_lab.zookeeper.quorum.messages import Requests
@@ -29,8 +29,8 @@ from consensus_lab.zookeeper.quorum.notifications import (
     notification_length,
 )
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, encode_packet
-from consensus_lab.zookeeper.records import SetDataTxn
-from consensus_lab.zookeeper.txns import encode_txn
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import SetDataTxn
 
 ZXIDS = st.builds(Zxid, st.integers(0, 2**31 - 1), st.integers(1, 2**32 - 100))
 LONGS = st.integers(-(2**63), 2**63 - 1)

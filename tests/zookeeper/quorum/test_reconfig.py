@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from consensus_lab.zookeeper.errors import Code, KeeperError
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
-from consensus_lab.zookeeper.records import ReconfigRequest
+from consensus_lab.zookeeper.wire.errors import Code, KeeperError
+from consensus_lab.zookeeper.wire.records import ReconfigRequest
 
 THREE = [(f"server.{sid}", f"10.0.0.{sid}:2888:3888;2181") for sid in (1, 2, 3)]
 FOUR = "server.4=10.0.0.4:2888:3888;2181"

@@ -13,12 +13,10 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.protocols.zab.configuration import Proposed
 from consensus_lab.protocols.zab.messages import NEWLEADER, PING, REQUEST
-from consensus_lab.protocols.zab.runs import Missed
-from consensus_lab.serve.quorum.snapshots import body_of
-from consensus_lab.zookeeper.jute import NULL
+from consensus_lab.protocols.zab.reconfiguration.configuration import Proposed
 from consensus_lab.zookeeper.quorum import packets
+from consensus_lab.zookeeper.quorum.batches import Missed
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.notifications import (
@@ -32,6 +30,8 @@ from consensus_lab.zookeeper.quorum.notifications import (
 )
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
+from consensus_lab.zookeeper.wire.jute import NULL
 from tests.zookeeper.quorum.packet_stream import PacketStream
 
 VERSIONS = ["3.8", "3.9"]

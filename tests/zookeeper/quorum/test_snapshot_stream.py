@@ -6,7 +6,7 @@ import struct
 
 import pytest
 
-from consensus_lab.zookeeper.data_tree import DataTree
+from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE, SnapshotStream
 

@@ -1,0 +1,1 @@
+"""For the author of a lesson: wrong answers to try its tests with, and kits for autograders."""

@@ -1,0 +1,197 @@
+"""Check a lesson for its author, before students get it.
+
+Every exercise must fail as shipped, by saying what is missing. The solution must pass. And the tests must refute every
+wrong answer (see `wrong_answers`), unless equivalent.md says why it makes no difference.
+"""
+
+from __future__ import annotations
+
+import ast
+import shutil
+import tempfile
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from itertools import zip_longest
+from pathlib import Path
+from typing import NamedTuple
+
+from consensus_lab.grading.authoring.wrong_answers import (
+    WrongAnswer,
+    classes_in,
+    equivalent,
+    imports_of_wrong_answers,
+    wrong_answers,
+)
+from consensus_lab.grading.exercise_text import Function
+from consensus_lab.grading.grade import grade
+from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson
+from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.reports import Report
+from consensus_lab.grading.workbook import Workbook
+
+Progress = Callable[[int, int], None]
+"""Called with the number of finished gradings and the number of all."""
+
+
+class Problem(NamedTuple):
+    """A problem of a lesson. `exercise` is empty if it concerns the whole lesson."""
+
+    exercise: str
+    what: str
+
+
+@dataclass
+class LessonReport:
+    """`refuted`: for each exercise, the number of wrong answers that the tests refute. `accepted`: the wrong answers
+    that they accept.
+    """
+
+    lesson: Lesson
+    problems: list[Problem] = field(default_factory=list)
+    refuted: dict[str, int] = field(default_factory=dict)
+    accepted: list[WrongAnswer] = field(default_factory=list)
+
+    @property
+    def is_good(self) -> bool:
+        return not self.problems and not self.accepted
+
+
+def check_lesson(lesson: Lesson, *, only: str = "", workers: int = 1, progress: Progress | None = None) -> LessonReport:
+    """Check a lesson, or only the wrong answers to one exercise.
+
+    Each of the `workers` grades one file at a time. Raises GraderFailed if grading is impossible.
+    """
+    report = LessonReport(lesson, list(incomplete(lesson)))
+    if report.problems:
+        return report
+    report.problems += [*as_shipped(lesson), *with_solution(lesson)]
+    if not report.problems:
+        answers = [answer for answer in wrong_answers(lesson) if only in ("", answer.exercise)]
+        _try(report, answers, workers, progress)
+    return report
+
+
+# -- the files -------------------------------------------------------------------------------------------------------
+
+
+def incomplete(lesson: Lesson) -> Iterator[Problem]:
+    """The problems with the files of a lesson."""
+    missing = [name for name in (*FILES, SOLUTIONS) if not (lesson.folder / name).is_file()]
+    yield from (Problem("", f"{name} is missing") for name in missing)
+    if missing:
+        return
+    solutions, tests, _ = (classes_in(lesson, file) for file in (SOLUTIONS, "test_exercise.py", WRONG))
+    for exercise in lesson.exercises:
+        solution = solutions.get(exercise.name)
+        solved = [getattr(part, "name", "") for part in solution.body] if solution else []
+        for rule in exercise.rules:
+            if rule not in solved:
+                yield Problem(exercise.name, f"{SOLUTIONS} has no {exercise.name}.{rule}")
+        if f"Test{exercise.name}" not in tests:
+            yield Problem(exercise.name, f"test_exercise.py has no class Test{exercise.name}")
+        if not lesson.hints(exercise):
+            yield Problem(exercise.name, f"hints.md has no hint under '## {exercise.name}'")
+
+
+# -- as shipped, and solved ------------------------------------------------------------------------------------------
+
+
+def as_shipped(lesson: Lesson) -> Iterator[Problem]:
+    """Each test must fail, and the message must be the question of the exercise."""
+    report = _graded(lesson, lesson.read("exercise.py"))
+    yield from (Problem("", f"exercise.py cannot be loaded: {error}") for error in report.errors)
+    for exercise in lesson.exercises:
+        for result in report.exercises.get(exercise.name, ()):
+            if result.status == "pass":
+                yield Problem(exercise.name, f"'{result.name}' passes before anything is written")
+            elif result.status == "fail" and result.written:
+                first = result.message.partition("\n")[0]
+                yield Problem(exercise.name, f"'{result.name}' does not show the question, but: {first}")
+
+
+def with_solution(lesson: Lesson) -> Iterator[Problem]:
+    """Each test must pass with the solution."""
+    report = _graded(lesson, lesson.read(SOLUTIONS))
+    yield from (Problem("", f"{SOLUTIONS} cannot be loaded: {error}") for error in report.errors)
+    for result in report.results:
+        if result.status != "pass":
+            yield Problem(
+                result.exercise, f"the solution fails '{result.name}': {result.message.partition(chr(10))[0]}"
+            )
+
+
+def _graded(lesson: Lesson, text: str, *, briefly: bool = False) -> Report:
+    """Grade this text as an exercise.py."""
+    folder = Path(tempfile.mkdtemp(prefix="consensus-lab-lesson-"))
+    try:
+        file = folder / "exercise.py"
+        file.write_text(text, encoding="utf-8")
+        return grade(Workbook(lesson, file), briefly=briefly)
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+# -- wrong answers ---------------------------------------------------------------------------------------------------
+
+
+def _try(report: LessonReport, answers: list[WrongAnswer], workers: int, progress: Progress | None) -> None:
+    """Grade files with one wrong answer to each exercise, as long as there are any."""
+    lesson = report.lesson
+    by_exercise = [[each for each in answers if each.exercise == exercise.name] for exercise in lesson.exercises]
+    rounds = [[answer for answer in row if answer] for row in zip_longest(*by_exercise)]
+    with ThreadPoolExecutor(workers) as pool:
+        graded = pool.map(lambda row: _graded(lesson, with_answers(lesson, row), briefly=True), rounds)
+        for count, (row, found) in enumerate(zip(rounds, graded, strict=True), 1):
+            _count(report, row, found)
+            if progress:
+                progress(count, len(rounds))
+    tried = {answer.exercise for answer in answers}
+    _compare(report, {key: reason for key, reason in equivalent(lesson).items() if key[0] in tried}, answers)
+
+
+def with_answers(lesson: Lesson, answers: Iterable[WrongAnswer]) -> str:
+    """An exercise.py with these answers. The other exercises are left open."""
+    given = {answer.exercise: answer.answer for answer in answers}
+    rules = {exercise.name: exercise.rules for exercise in lesson.exercises}
+    module = lesson.parsed(SOLUTIONS)
+    for index, node in enumerate(module.body):
+        if isinstance(node, ast.ClassDef) and node.name in rules:
+            module.body[index] = given.get(node.name) or _open(node, rules[node.name])
+    first = next(index for index, node in enumerate(module.body) if isinstance(node, ast.ClassDef))
+    module.body[first:first] = imports_of_wrong_answers(lesson)
+    return ast.unparse(ast.fix_missing_locations(module))
+
+
+def _open(node: ast.ClassDef, rules: Iterable[str]) -> ast.ClassDef:
+    for part in node.body:
+        if isinstance(part, Function) and part.name in rules:
+            part.body = parse("raise NotImplementedError('not in this round')").body
+    return node
+
+
+def _count(report: LessonReport, row: Iterable[WrongAnswer], graded: Report) -> None:
+    for answer in row:
+        results = graded.exercises.get(answer.exercise, ())
+        if any(result.status in ("fail", "error") for result in results):
+            report.refuted[answer.exercise] = report.refuted.get(answer.exercise, 0) + 1
+        elif any(result.status == "unjudged" for result in results):
+            report.problems.append(Problem(answer.exercise, f"its tests did not end, {answer.what}"))
+        else:
+            report.accepted.append(answer)
+
+
+def _compare(report: LessonReport, listed: Mapping[tuple[str, str], str], answers: Iterable[WrongAnswer]) -> None:
+    """Remove the answers that equivalent.md lists, and find entries that should not be there."""
+    accepted = {(answer.exercise, answer.what) for answer in report.accepted}
+    known = {(answer.exercise, answer.what) for answer in answers}
+    report.accepted = [each for each in report.accepted if (each.exercise, each.what) not in listed]
+    for (exercise, what), reason in listed.items():
+        if (exercise, what) not in known:
+            report.problems.append(
+                Problem(exercise, f"{EQUIVALENT} lists something that is not a wrong answer: {what}")
+            )
+        elif (exercise, what) not in accepted:
+            report.problems.append(Problem(exercise, f"{EQUIVALENT} lists an answer that the tests refute: {what}"))
+        elif not reason:
+            report.problems.append(Problem(exercise, f"{EQUIVALENT} gives no reason for: {what}"))

@@ -1,0 +1,1 @@
+"""The stories and games that the lessons' tests play."""

@@ -1,0 +1,23 @@
+"""Runs the same faults on several protocols and compares them: who decides, who blocks, and what it costs.
+
+A script speaks of "the leader" and "the decision". `players` says what these are in each protocol; all results are read
+from the trace.
+"""
+
+from consensus_lab.scenarios.contrast.own import is_own, own_player
+from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.contrast.result import Result, perform, rows
+from consensus_lab.scenarios.contrast.script import ContrastScript, load_contrast, shipped
+
+__all__ = [
+    "PLAYERS",
+    "ContrastScript",
+    "Player",
+    "Result",
+    "is_own",
+    "load_contrast",
+    "own_player",
+    "perform",
+    "rows",
+    "shipped",
+]

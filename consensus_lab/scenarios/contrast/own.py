@@ -1,0 +1,46 @@
+"""Adds a row for a user's protocol or class to the comparison."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from consensus_lab.kernel import Cast
+from consensus_lab.kernel.typed_text import key_of
+from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.costs import settled
+from consensus_lab.scenarios.replay import beginning, is_trace
+from consensus_lab.scenarios.script import header_of
+from consensus_lab.scenarios.targets import cast_of
+
+
+def is_own(name: str) -> bool:
+    """Whether this names a protocol of the user's: by a Python file, or by a story or a trace that plays with it.
+
+    A fault script has no line ``protocol:``, because it fits every protocol.
+    """
+    if ".py" in name or is_trace(name):
+        return True
+    keys, _ = header_of(beginning(name))
+    return any((key_of(line) or ("",))[0] == "protocol" for _, line in keys)
+
+
+def own_player(target: str) -> Player:
+    """The target of a user, ready for a fault script. Raises BadInput if it does not exist."""
+    cast = cast_of(target)
+    for player in PLAYERS:
+        if player.name == cast.protocol and not cast.source:
+            return replace(player, name=target, cast=_with_classes_of(cast, player.cast))
+    if not cast.requests:
+        return Player(target, cast, None, lambda value: True, None, "", cast.addresses[0])
+    to, request = cast.requests[0]
+    alone = replace(cast, requests=())
+    leads = any(process.leads for process in settled(alone).processes.values())
+    return Player(target, alone, request, lambda value: True, None, "", None if leads else to)
+
+
+def _with_classes_of(cast: Cast, usual: Cast) -> Cast:
+    """The cast that is usually compared, with the user's classes."""
+    classes = {name: kind for name, kind in cast.parameters.items() if isinstance(kind, type)}
+    made: Cast = protocol(usual.protocol).cast(**{**usual.parameters, **classes})
+    return made

@@ -1,0 +1,127 @@
+"""The result of a comparison: a row for each protocol with who decided what, who is blocked, and the cost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from consensus_lab.kernel import Address, Cost, Violation
+from consensus_lab.protocols.commitment import Abort, Commit
+from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.contrast.script import ContrastScript, Performance
+from consensus_lab.scenarios.costs import measure
+from consensus_lab.scenarios.script import ScriptError
+from consensus_lab.scenarios.script_runner import Unmet
+from consensus_lab.sim import Submit, World
+
+HEADINGS = ("Protocol", "Decided", "Blocked", "Down", "Broken", "Messages", "Delays", "Forced writes")
+
+
+@dataclass(frozen=True)
+class Result:
+    """The end of one run. `cost` counts from the request on.
+
+    Without faults it counts until no message is outstanding. With faults it counts until the last node knows the
+    outcome, because nodes that are blocked go on asking for ever.
+    """
+
+    player: Player
+    leader: Address
+    decided: Mapping[Address, Any]  # by node: its first decision
+    blocked: tuple[Address, ...]  # up, and undecided
+    down: tuple[Address, ...]
+    cost: Cost
+    priced: bool  # whether a textbook gives the cost: one request to the leader, no faults, run to the end
+    violations: tuple[Violation, ...]
+
+    @property
+    def costs_as_promised(self) -> bool:
+        """Whether the cost is that of the textbook; true for runs that no textbook describes."""
+        return not self.priced or self.player.formula in (None, self.cost)
+
+    @property
+    def row(self) -> tuple[str, ...]:
+        """The cells of the table, in the order of HEADINGS."""
+        figures = map(str, (self.cost.messages, self.cost.delays, self.cost.forced))
+        return (self.player.name, self._decided(), listed(self.blocked), listed(self.down), self._broken(), *figures)
+
+    def _broken(self) -> str:
+        return listed(violation.invariant.name for violation in self.violations)
+
+    def _decided(self) -> str:
+        outcomes: dict[str, list[Address]] = {}
+        for node, value in self.decided.items():
+            outcome = value if value is BY_SNAPSHOT else type(value).__name__ if type(value) in VERDICTS else ""
+            outcomes.setdefault(outcome, []).append(node)
+        return "; ".join(f"{listed(nodes)} {outcome}".strip() for outcome, nodes in outcomes.items()) or "nobody"
+
+
+BY_SNAPSHOT = "by snapshot"
+"""The outcome of a server that was behind and received a snapshot instead of the decisions."""
+VERDICTS = (Commit, Abort)
+
+
+def listed(nodes: Any) -> str:
+    return ", ".join(nodes) or "–"
+
+
+def perform(script: ContrastScript, player: Player) -> Result:
+    """Run a script on one protocol. Raises ScriptError, with the line, if something that it waits for never happens."""
+    performance = Performance(player)
+    for number, beat in script.beats:
+        try:
+            performance.play(beat)
+        except (Unmet, ValueError) as error:
+            raise ScriptError(script.name, number, str(error)) from error
+    return judge(performance)
+
+
+def judge(performance: Performance) -> Result:
+    """The result of a finished run."""
+    world = performance.world
+    decided: dict[Address, Any] = {}
+    for node, value in performance.decisions:
+        decided.setdefault(node, value)
+    decided |= {me: BY_SNAPSHOT for me in _informed(world, performance.player) if me not in decided}
+    down = tuple(me for me, machine in world.machines.items() if not machine.up)
+    return Result(
+        performance.player,
+        performance.leader,
+        decided,
+        tuple(me for me in world.machines if me not in decided and me not in down),
+        down,
+        _cost(performance),
+        not world.faults and world.at_rest and _requests(performance) == [performance.leader],
+        world.violations(),
+    )
+
+
+def _requests(performance: Performance) -> list[Address]:
+    """The node that received each request."""
+    return [step.choice.to for step in performance.steps if isinstance(step.choice, Submit)]
+
+
+def _cost(performance: Performance) -> Cost:
+    """The cost of the whole run, or with faults until the last node knew the outcome."""
+    if not performance.world.faults:
+        return measure(performance.steps)
+    knowing: set[Address] = set()
+    last, depth = len(performance.steps), 0
+    for number, step in enumerate(performance.steps, 1):
+        deciders = {node for node, value in step.world.decisions if performance.player.is_decision(value)}
+        if news := (deciders | _informed(step.world, performance.player)) - knowing:
+            knowing, last = knowing | news, number
+            depth = max(depth, *(step.world.machines[node].depth for node in news))
+    cost = measure(performance.steps[:last])
+    return cost._replace(delays=max(cost.delays, depth))
+
+
+def _informed(world: World, player: Player) -> set[Address]:
+    """The nodes that know the outcome from a snapshot."""
+    return {me for me, process in world.processes.items() if player.holds(process)}
+
+
+def rows(script: ContrastScript) -> Iterator[Result]:
+    """The results of all protocols, in the order of the course."""
+    return (perform(script, player) for player in PLAYERS)

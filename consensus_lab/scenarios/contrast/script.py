@@ -1,0 +1,232 @@
+"""A fault script: a title, and then one action on each line, in words that fit every protocol.
+
+    title: The leader crashes when one other node knows the decision
+
+    ask the leader
+    wait until one other has decided
+    crash the leader
+    wait 60 s
+
+The actions are those of `BEATS`; ``#`` starts a comment. `players` says who leads and what deciding is.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from consensus_lab.kernel import Address, Decision, Links
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.kernel.typed_text import key_of, plain, prose
+from consensus_lab.scenarios.contrast.players import Player
+from consensus_lab.scenarios.did_you_mean import suggest
+from consensus_lab.scenarios.script import ScriptError, header_of
+from consensus_lab.scenarios.script_runner import Unmet
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.sim import Choice, Crash, Drop, HealAll, Partition, Recover, Submit, World, WorldStep
+from consensus_lab.sim.conditions import CALM
+from consensus_lab.sim.pickers import Picker, Rounds, Seeded, steps_of
+
+SCRIPTS = Path(__file__).parent / "scripts"
+MOST_STEPS = 3_000
+SLOWER = 5.0
+"""While a script waits for an event, each node gets its messages this many times later than the one before it."""
+WAIT = re.compile(r"wait ([0-9]{1,4}) ?(?:s|sec|seconds?)")
+HEADER = ("title", "summary")
+
+
+@dataclass(frozen=True)
+class ContrastScript:
+    """A script as read. `beats`: its actions, each with its line number."""
+
+    name: str
+    title: str
+    summary: str
+    beats: tuple[tuple[int, str], ...]
+
+
+class Performance:
+    """A run of a script on one protocol, from the moment when it has a leader."""
+
+    def __init__(self, player: Player, seed: int = 1) -> None:
+        self.player = player
+        self.start = self.world = player.start()
+        self.leader = player.leader_in(self.world)
+        self.steps: list[WorldStep] = []
+        self._seed = seed
+
+    @property
+    def decisions(self) -> list[Decision]:
+        """The decisions about the request so far, in order."""
+        return [decision for decision in self.world.decisions if self.player.is_decision(decision.value)]
+
+    def play(self, beat: str) -> None:
+        """Do one action. Raises Unmet if something that it waits for never happens."""
+        wait = WAIT.fullmatch(beat)
+        if wait:
+            self.wait(float(wait[1]))
+        else:
+            BEATS[beat](self)
+
+    def take(self, choice: Choice) -> None:
+        self.steps.append(self.world.step(choice))
+        self.world = self.steps[-1].world
+
+    # -- the actions --------------------------------------------------------------------------------------------------
+
+    def ask(self) -> None:
+        """Submit the request. An election has no request: there the first server that is elected becomes the leader."""
+        if self.player.request is not None:
+            self.take(Submit(self.leader, self.player.request))
+            return
+        self._run(Seeded(self._seed), lambda world: bool(self.decisions))
+        if not self.decisions:
+            raise Unmet(f"with {self.player.name} no leader is ever elected")
+        self.leader = self.decisions[0].node
+
+    def ask_another(self) -> None:
+        """The client asks the present leader, or else the first other node that is up.
+
+        The participants of a commit protocol have no rule for requests, and ignore it.
+        """
+        if self.player.request is None:
+            return
+        others = [me for me, machine in self.world.machines.items() if machine.up and me != self.leader]
+        leading = (me for me in others if self.world.processes[me].leads)
+        self.take(Submit(next(leading, others[0]), self.player.request))
+
+    def crash(self) -> None:
+        """Crash the leader. The messages that it has in flight are lost, on every kind of links."""
+        self.take(Crash(self.leader))
+        if self.world.network.links is Links.BAG:
+            for envelope in self.world.network.flight:
+                if envelope.sender == self.leader:
+                    self.take(Drop(self.leader, envelope.to, envelope.message))
+
+    def cut_off(self) -> None:
+        self.take(Partition((frozenset({self.leader}), frozenset(self.world.machines) - {self.leader})))
+
+    def heal(self) -> None:
+        self.take(HealAll())
+
+    def recover(self) -> None:
+        self.take(Recover(self.leader))
+
+    def wait(self, seconds: float) -> None:
+        end = self.world.now + round(seconds * MICROSECOND)
+        picker = Seeded(self._seed)
+
+        def is_late(world: World) -> bool:
+            pick = picker.pick(world)
+            return pick is None or (pick.at or 0) > end
+
+        self._run(picker, is_late)
+
+    def wait_until(self, sentence: str, holds: Callable[[Performance], bool]) -> None:
+        """Run until this is true. The leader gets its messages first, and the others one after another."""
+        others = [me for me in self.world.machines if me != self.leader]
+        slow = {me: SLOWER ** (place + 1) for place, me in enumerate(others)}
+        self._run(Seeded(self._seed, replace(CALM, slow=slow)), lambda world: holds(self))
+        if not holds(self):
+            raise Unmet(f"with {self.player.name} this never happened: {sentence}")
+
+    def finish(self) -> None:
+        """Run in rounds, as textbooks count, until only timers are left."""
+        self._run(Rounds(), lambda world: world.at_rest)
+
+    def _run(self, picker: Picker, until: Callable[[World], bool]) -> None:
+        for step in steps_of(self.world, picker, steps=MOST_STEPS, until=until):
+            self.steps.append(step)
+            self.world = step.world
+
+    def has_written(self, me: Address) -> bool:
+        """Whether this node has written a record since the request."""
+        return len(self.world.journal(me)) > len(self.start.journal(me))
+
+
+def leader_alone_has_decided(performance: Performance) -> bool:
+    return {decision.node for decision in performance.decisions} == {performance.leader}
+
+
+def another_has_decided(performance: Performance) -> bool:
+    return any(decision.node != performance.leader for decision in performance.decisions)
+
+
+def leader_has_written(performance: Performance) -> bool:
+    return performance.has_written(performance.leader)
+
+
+def another_has_written(performance: Performance) -> bool:
+    return any(performance.has_written(me) for me in performance.world.machines if me != performance.leader)
+
+
+Beat = Callable[[Performance], None]
+
+
+def _waiting(sentence: str, holds: Callable[[Performance], bool]) -> Beat:
+    return lambda performance: performance.wait_until(sentence, holds)
+
+
+BEATS: dict[str, Beat] = {
+    "ask the leader": Performance.ask,
+    "ask another": Performance.ask_another,
+    "wait until the leader has written": _waiting("the leader has written", leader_has_written),
+    "wait until another has written": _waiting("another has written", another_has_written),
+    "wait until the leader has decided": _waiting("the leader alone has decided", leader_alone_has_decided),
+    "wait until one other has decided": _waiting("one other has decided", another_has_decided),
+    "wait until nothing is owed": Performance.finish,
+    "crash the leader": Performance.crash,
+    "cut off the leader": Performance.cut_off,
+    "recover the leader": Performance.recover,
+    "heal": Performance.heal,
+}
+
+
+# -- reading ----------------------------------------------------------------------------------------------------------
+
+
+def shipped() -> dict[str, Path]:
+    """The scripts of the course, by name."""
+    return {re.sub(r"^\d+_", "", path.stem).replace("_", "-"): path for path in sorted(SCRIPTS.glob("*.txt"))}
+
+
+def load_contrast(name: str) -> ContrastScript:
+    """A script by its name or its file. Raises BadInput if there is none, or for a line that is wrong."""
+    path = shipped().get(name) or Path(name)
+    if path.suffix.lower() != ".txt" or not os.path.isfile(path):
+        raise BadInput(f"there is no fault script or .txt file {name!r}; {suggest(name, shipped())}")
+    return read_contrast(read_text(path), str(path), name)
+
+
+def read_contrast(text: str, where: str, name: str = "") -> ContrastScript:
+    """Read a script. Raises ScriptError for the first wrong line."""
+    keys, steps = header_of(text)
+    header: dict[str, str] = {}
+    for number, line in keys:
+        key, value = key_of(line) or ("", "")
+        if key not in HEADER:
+            raise ScriptError(where, number, f"expected one of {', '.join(f'{k}:' for k in HEADER)}, got {cited(line)}")
+        header[key] = prose(value)
+    beats = tuple(_beats(steps, where))
+    if not beats:
+        forms = "; ".join(BEATS)
+        last = max(text.count("\n"), 1)
+        raise ScriptError(where, last, f"the script has no actions: write 'wait SECONDS s' or one of {forms}")
+    return ContrastScript(
+        name or header.get("title", where), header.get("title", name), header.get("summary", ""), beats
+    )
+
+
+def _beats(lines: list[tuple[int, str]], where: str) -> Iterator[tuple[int, str]]:
+    for number, line in lines:
+        beat = plain(line).lower()
+        if beat and beat not in BEATS and not WAIT.fullmatch(beat):
+            raise ScriptError(
+                where, number, f"expected 'wait SECONDS s' or one of {'; '.join(BEATS)}; got {cited(line)}"
+            )
+        if beat:
+            yield number, beat

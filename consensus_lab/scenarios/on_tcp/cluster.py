@@ -1,0 +1,289 @@
+"""A cluster: one operating-system process for each node of a cast, on loopback, each with its own journal.
+
+It starts the processes, submits requests, reads their reports, kills and restarts them. At its end no process and no
+file is left. It never sleeps: it waits for reports.
+"""
+
+from __future__ import annotations
+
+import queue
+import sys
+import tempfile
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from functools import reduce
+from operator import and_
+from pathlib import Path
+from types import TracebackType
+from typing import Any
+
+from consensus_lab.kernel import Address, Cast, Decision
+from consensus_lab.kernel.cast import cast_words, protocol_reference
+from consensus_lab.kernel.trace import write_parameters
+from consensus_lab.net.caller import Caller
+from consensus_lab.net.errors import NetError
+from consensus_lab.net.events import Decided, Event, Up, from_line, sentence
+from consensus_lab.net.journal import recorded
+from consensus_lab.net.ports import Ports
+from consensus_lab.scenarios.catalogue import refuse_unrepeatable
+from consensus_lab.scenarios.free_run import is_finished
+from consensus_lab.scenarios.on_tcp.outcomes import Expected, Outcomes
+from consensus_lab.scenarios.on_tcp.retrying_client import RetryingClient
+from consensus_lab.scenarios.on_tcp.role import Heard, Role
+from consensus_lab.scenarios.on_tcp.role_main import network_of
+from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
+from consensus_lab.sim import RuleFailed, World
+from consensus_lab.sim.pickers import Seeded, steps_of
+
+PATIENCE = 30.0  # seconds to wait for something that must happen
+SEEDS = 10  # runs without faults that are compared
+GLANCE = 0.5  # seconds between two looks at a condition while no report comes
+Watch = Callable[[Event], None]
+
+
+class ClusterError(NetError):
+    """A node failed, or something did not happen in time. The text says which, and contains the last report."""
+
+
+class Cluster:
+    """The nodes of one cast. A context manager: entering starts them, leaving stops them.
+
+    `programs` replaces the program of an address (the words before ``--protocol``), for tests with a faulty node.
+    A node that is `late` is not started until `restart`.
+    """
+
+    def __init__(
+        self,
+        cast: Cast,
+        *,
+        data: Path | None = None,
+        watch: Watch = lambda event: None,
+        programs: Mapping[Address, Sequence[str]] | None = None,
+        late: Collection[Address] = (),
+    ) -> None:
+        self.cast = cast
+        self.events: list[Event] = []
+        self.decisions: list[Decision] = []
+        self._data = data
+        self._watch = watch
+        self._programs = programs or {}
+        self._late = frozenset(late)
+        self._roles: dict[Address, Role] = {}
+        self._callers: dict[Address, Caller] = {}
+        self._doomed: set[Role] = set()  # processes that are expected to end
+        self._listening: set[Role] = set()
+        self._heard: Heard = queue.SimpleQueue()
+        self._leaving = ExitStack()
+
+    # -- on and off ------------------------------------------------------------------------------------------------
+
+    def __enter__(self) -> Cluster:
+        try:
+            self.start()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.stop()
+
+    def start(self) -> None:
+        """Start every node that is not late, and return when all of them listen."""
+        if self._data is None:
+            self._data = Path(self._leaving.enter_context(tempfile.TemporaryDirectory(prefix="consensus-lab-")))
+        self._data.mkdir(parents=True, exist_ok=True)
+        ports = self._leaving.enter_context(Ports(self.cast.addresses))
+        self.network = network_of(self.cast, ports.numbers)
+        for address in self.cast.addresses:
+            if address not in self._late:
+                self._launch(address)
+        for role in tuple(self._roles.values()):
+            self._await_up(role)
+
+    def stop(self) -> None:
+        """Stop every process, and delete temporary files."""
+        self.halt()
+        for caller in self._callers.values():
+            caller.close()
+        self._roles.clear()
+        self._callers.clear()
+        self._leaving.close()
+
+    def halt(self) -> None:
+        """Stop every process and read its last reports. The journals stay."""
+        self._doomed |= set(self._roles.values())
+        for role in self._roles.values():
+            role.ask_to_stop()
+        for role in self._roles.values():
+            role.wait()
+        while not self._heard.empty():
+            self._hear(*self._heard.get())
+
+    def aftermath(self) -> Aftermath:
+        """Stop every process, and return the decisions and journals. Raises NetError for a damaged journal."""
+        self.halt()
+        assert self._data is not None
+        files = {address: self._data / f"{address}.journal" for address in self.cast.addresses}
+        codec = self.network.codec
+        journals = {address: recorded(file.read_bytes(), codec) for address, file in files.items() if file.exists()}
+        return Aftermath(self.cast, tuple(self.decisions), journals)
+
+    # -- what is done to it ----------------------------------------------------------------------------------------
+
+    def submit(self, to: Address, request: Any) -> None:
+        """Submit a client's request. Raises NetError if the node cannot be reached."""
+        if to not in self._callers:
+            self._callers[to] = Caller(self.network, to, PATIENCE)
+        self._callers[to].submit(request)
+
+    def kill(self, address: Address) -> None:
+        """kill -9. Records that are not on disk are lost."""
+        self._doomed.add(self._roles[address])
+        self._roles[address].kill()
+        self.await_end(address)
+
+    def await_end(self, address: Address, timeout: float = PATIENCE) -> int:
+        """Wait until this node ends by itself, and return its exit code (negative: the signal that ended it)."""
+        role = self._roles[address]
+        self._doomed.add(role)
+        self.wait_for(lambda: not role.running, f"{address} ends", timeout)
+        return role.wait()
+
+    def restart(self, address: Address, *, program: Sequence[str] | None = None) -> None:
+        """Start a node again with its journal, and return when it listens."""
+        if address in self._callers:
+            self._callers.pop(address).close()
+        self._programs = {**self._programs, address: program or default_program()}
+        self._launch(address)
+        self._await_up(self._roles[address])
+
+    # -- what is seen of it ----------------------------------------------------------------------------------------
+
+    def wait_for(self, happened: Callable[[], bool], what: str, timeout: float = PATIENCE) -> None:
+        """Wait until this is true. Raises ClusterError if a node breaks first, or after `timeout` seconds."""
+        deadline = time.monotonic() + timeout
+        while not happened():
+            left = deadline - time.monotonic()
+            if left <= 0 and self._heard.empty():
+                last = f"; the last event: {self.events[-1].node} {sentence(self.events[-1])}" if self.events else ""
+                raise ClusterError(f"this did not happen within {timeout:g} s: {what}{last}")
+            with suppress(queue.Empty):
+                self._hear(*self._heard.get(timeout=max(0.0, min(left, GLANCE))))
+
+    def _hear(self, role: Role, line: bytes | None) -> None:
+        if line is None:
+            code = role.wait()
+            if role not in self._doomed:
+                raise ClusterError(f"{role.address} ended with exit code {code}: {role.complaint()}")
+            return
+        event = from_line(line, self.network.codec)
+        self.events.append(event)
+        if isinstance(event, Up):
+            self._listening.add(role)
+        if isinstance(event, Decided):
+            self.decisions.append(Decision(event.node, event.value))
+        self._watch(event)
+
+    # -- processes -------------------------------------------------------------------------------------------------
+
+    def _launch(self, address: Address) -> None:
+        assert self._data is not None
+        words = {
+            "--protocol": protocol_reference(self.cast),
+            "--cast": write_parameters(cast_words(self.cast.parameters)),
+            "--me": address,
+            "--ports": write_parameters((peer, str(port)) for peer, port in self.network.ports.items()),
+            "--data": str(self._data),
+        }
+        program = self._programs.get(address, default_program())
+        command = [*program, *(word for pair in words.items() for word in pair)]
+        self._roles[address] = Role(address, command, self._data / f"{address}.log", self._heard)
+
+    def _await_up(self, role: Role) -> None:
+        self.wait_for(lambda: role in self._listening, f"{role.address} listens")
+
+
+def default_program() -> tuple[str, ...]:
+    """How a node is started. With -P it does not import a queue.py from the user's present folder."""
+    return (sys.executable, "-P", "-m", "consensus_lab.scenarios.on_tcp.role_main")
+
+
+def run_on_tcp(
+    cast: Cast,
+    requests: Iterable[tuple[Address, Any]] | None = None,
+    *,
+    report: Callable[[str], None],
+    timeout: float = PATIENCE,
+    late: Collection[Address] = (),
+) -> Aftermath:
+    """Run a cast as real processes until every node knows as many decisions as in a simulated run without faults.
+
+    `requests` replaces those of the cast. `report` gets a line for every event. Nodes that are `late` start when all
+    others have finished; they may learn the decisions from a snapshot. Raises ClusterError if a node breaks, if it
+    takes longer than `timeout` seconds, and if no node would ever decide; BadInput if another process could not make
+    the same cast.
+    """
+    refuse_unrepeatable(cast)
+    asked = cast.requests if requests is None else tuple(requests)
+    expected = certain_decisions(replace(cast, requests=asked))
+    if expected is None:
+        raise ClusterError(
+            "no node decides anything, even in a simulated run without faults, so there is nothing to wait for"
+        )
+    outcomes = Outcomes(cast)
+    client = RetryingClient(cast, lambda to, request: cluster.submit(to, request), report)
+
+    def watch(event: Event) -> None:
+        outcomes.hear(event)
+        client.hear(event)
+        report(f"{event.node:<12} {sentence(event)}")
+
+    with Cluster(cast, watch=watch, late=late) as cluster:
+        client.ask(asked)
+
+        def wait_until_known(expected: Expected) -> None:
+            def is_known() -> bool:
+                return bool(cluster.decisions) and outcomes.suffice(expected)
+
+            while not is_known():
+                cluster.wait_for(lambda: is_known() or client.is_in_doubt(), missing, timeout)
+                client.ask_again(cluster.decisions)
+
+        missing = "every node knows the decisions of a simulated run without faults"
+        wait_until_known({node: kinds for node, kinds in expected.items() if node not in late})
+        for node in late:
+            cluster.restart(node)
+        wait_until_known(expected)
+        return replace(cluster.aftermath(), given=outcomes.given)
+
+
+def certain_decisions(cast: Cast) -> Expected | None:
+    """The decisions that every run without faults comes to; None if no node ever decides.
+
+    In the protocols of this package all such runs end alike. In a user's protocol the decisions may depend on the order
+    of messages, as in an election. There it waits only for the decisions that several runs have in common.
+    """
+    runs = [calm_decisions(cast, seed) for seed in range(SEEDS if cast.source else 1)]
+    if not any(runs):
+        return None
+    return {node: kinds for node in runs[0] if (kinds := reduce(and_, (run.get(node, Counter()) for run in runs)))}
+
+
+def calm_decisions(cast: Cast, seed: int = 0) -> Mapping[Address, Counter[type]]:
+    """How often each node decides in a run without faults, by kind. Raises ClusterError if a rule raises there."""
+    try:
+        world, picker = World.of(cast), Seeded(seed)
+        for step in steps_of(world, picker, until=lambda world: is_finished(world, picker)):
+            world = step.world
+    except RuleFailed as error:
+        raise ClusterError(str(error)) from error
+    expected: dict[Address, Counter[type]] = defaultdict(Counter)
+    for node, value in world.decisions:
+        expected[node][type(value)] += 1
+    return expected

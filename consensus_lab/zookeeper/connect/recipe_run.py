@@ -1,0 +1,182 @@
+"""Runs one recipe in many clients at once on a real server, and checks that critical sections do not overlap."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import time
+import traceback
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AsyncExitStack
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import consensus_lab
+from consensus_lab.language.sentences import counted, tr
+from consensus_lab.zookeeper.client import ZooKeeper
+from consensus_lab.zookeeper.client.critical_section import OBSERVER
+from consensus_lab.zookeeper.connect.connection import connect
+from consensus_lab.zookeeper.simulation.cast import declared
+
+DONE = "done"
+LATE = "not done in time"
+FAREWELL = 1.0
+"""Seconds that a recipe has for its last requests after it is cancelled."""
+MOST_NAMED = 10
+"""Up to this number of clients, messages list their names."""
+
+OURS = str(Path(consensus_lab.__file__).parent)
+
+Recipe = Callable[[ZooKeeper], Awaitable[object]]
+
+
+@dataclass
+class RecipeRun:
+    """The result of a run. `show` is called with a line whenever a client enters or leaves a critical section."""
+
+    show: Callable[[str], None]
+    began: float = field(default_factory=time.monotonic)
+    inside: dict[str, list[str]] = field(default_factory=dict)  # the clients in each critical section
+    turns: Counter[str] = field(default_factory=Counter)  # how often each name was held
+    overlaps: dict[str, str] = field(default_factory=dict)  # by name: a message about the first overlap
+    endings: dict[str, str] = field(default_factory=dict)  # by client: the result or the error of its recipe
+    failed: bool = False  # whether any recipe raised
+    took: float = 0.0
+    newest: int = -1  # the highest fencing number of a write so far
+    events: int = 0
+    requests: int = 0
+
+    @property
+    def seconds(self) -> float:
+        return time.monotonic() - self.began
+
+    @property
+    def succeeded(self) -> bool:
+        """Whether every recipe finished, and no critical section had two clients at once."""
+        return not (self.overlaps or self.failed or self.late)
+
+    @property
+    def late(self) -> list[str]:
+        """The clients that did not finish in time."""
+        return [client for client, ending in self.endings.items() if ending == LATE]
+
+    def tell(self, sentence: str) -> None:
+        self.show(f"{self.seconds:8.3f} s  {sentence}")
+
+    def summary(self) -> Iterator[str]:
+        """Yield the result in a few lines."""
+        plain = {DONE: tr(DONE), LATE: tr(LATE)}
+        for how, clients in self._by_ending().items():
+            ending = plain.get(how, how)
+            named = ", ".join(clients) if len(clients) <= MOST_NAMED else counted(len(clients), "client")
+            yield f"{named}: {ending}"
+        yield tr(
+            "{clients}, {events}, {requests} in {seconds:.3f} s",
+            clients=counted(len(self.endings), "client"),
+            events=counted(self.events, "event"),
+            requests=counted(self.requests, "request"),
+            seconds=self.took,
+        )
+        for name, turns in self.turns.items():
+            held = tr("{name} was held {times}", name=name, times=counted(turns, "time"))
+            yield held + (tr(", never by two at once") if name not in self.overlaps else "")
+        yield from self.overlaps.values()
+
+    def _by_ending(self) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for client, ending in self.endings.items():
+            found.setdefault(ending, []).append(client)
+        return found
+
+
+class Observer:
+    """Record what one client holds."""
+
+    def __init__(self, run: RecipeRun, client: str) -> None:
+        self._run = run
+        self._client = client
+
+    async def enter(self, name: str) -> None:
+        inside = self._run.inside.setdefault(name, [])
+        inside.append(self._client)
+        self._run.turns[name] += 1
+        self._run.tell(tr("{client} enters {name}", client=self._client, name=name))
+        if len(inside) > 1:
+            overlap = tr("{clients} hold {name} at the same time", clients=tr(" and ").join(inside), name=name)
+            self._run.overlaps.setdefault(name, overlap)
+            self._run.tell(overlap)
+
+    async def leave(self, name: str) -> None:
+        inside = self._run.inside.get(name, [])
+        if self._client in inside:
+            inside.remove(self._client)
+        self._run.tell(tr("{client} leaves {name}", client=self._client, name=name))
+
+    async def write(self, text: str, token: int) -> bool:
+        """Write to a store that refuses numbers lower than one that it has seen. Return whether it accepted."""
+        accepted = token >= self._run.newest
+        self._run.newest = max(self._run.newest, token)
+        told = tr("{client} writes {text!r} with number {token}", client=self._client, text=text, token=token)
+        self._run.tell(told + ("" if accepted else tr(": refused, it is too old")))
+        return accepted
+
+
+async def run_recipe(
+    recipe: Recipe, servers: str, clients: int, seconds: float, show: Callable[[str], None] = lambda line: None
+) -> RecipeRun:
+    """Connect the clients, run the recipe in each, and stop those that have not finished after `seconds`. The nodes in
+    `NODES` of the recipe's file are created before. Raises NoServer, and BadInput for an invalid server address.
+    """
+    async with connect(servers) as zk:
+        for path in declared(recipe, "NODES", ()):
+            await zk.ensure_path(path)
+    async with AsyncExitStack() as stack:
+        names = [f"c{number}" for number in range(1, clients + 1)]
+        connected = [await stack.enter_async_context(connect(servers, name=name)) for name in names]
+        run = RecipeRun(show, endings=dict.fromkeys(names, LATE))
+        asyncio.get_running_loop().set_exception_handler(lambda _, context: run.tell(_unheard(context)))
+        tasks = [asyncio.create_task(_play(recipe, zk, name, run)) for name, zk in zip(names, connected, strict=True)]
+        _, late = await asyncio.wait(tasks, timeout=seconds)
+        while late:  # a cancelled recipe may release a lock, and without a server wait for the answer
+            for task in late:
+                task.cancel()
+            _, late = await asyncio.wait(late, timeout=FAREWELL)
+        run.took = run.seconds
+        run.events = sum(zk.events_heard for zk in connected)
+        run.requests = sum(zk.requests_sent for zk in connected)
+        return run
+
+
+async def _play(recipe: Recipe, zk: ZooKeeper, name: str, run: RecipeRun) -> None:
+    OBSERVER.set(Observer(run, name))
+    try:
+        result = await getattr(recipe, "play", recipe)(zk)
+    except Exception as error:
+        run.failed = True
+        said = f"{type(error).__name__}: {error}{_line_of(error)}{_remedy(error)}"
+        run.endings[name] = tr("raised {error}", error=said)
+        run.tell(f"{name} {run.endings[name]}")
+    else:
+        run.endings[name] = DONE if result is None else tr("returned {result!r}", result=result)
+
+
+def _unheard(context: dict[str, Any]) -> str:
+    """Describe an error that asyncio reports because no recipe has awaited the call."""
+    error = context.get("exception")
+    if error is None:
+        return str(context["message"])
+    return tr("no recipe has waited for this error: {error}", error=f"{type(error).__name__}: {error}")
+
+
+def _remedy(error: Exception) -> str:
+    """Return what to write if a recipe has used a call as if it were the answer."""
+    used = isinstance(error, TypeError | AttributeError) and re.search(r"'(_asyncio\.Future|coroutine)'", str(error))
+    return tr(": a call to ZooKeeper was used without its answer: write `await` before it") if used else ""
+
+
+def _line_of(error: Exception) -> str:
+    """Return the last line of the traceback that is in the user's own files."""
+    own = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(OURS)]
+    return tr(" ({file}, line {line})", file=own[-1].filename, line=own[-1].lineno) if own else ""

@@ -1,0 +1,207 @@
+"""A client's connection in the service: its ids, its waiting requests, and its replies.
+
+The server's `receive` takes in bytes, and replies are collected in `out`. This module does not depend on how they are
+sent. (Apache: ServerCnxn.java.)
+"""
+
+from __future__ import annotations
+
+import struct
+from collections import deque
+from collections.abc import Callable
+from typing import NamedTuple, Protocol
+
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.acl_cache import AccessList
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.sessions import Session
+from consensus_lab.zookeeper.wire.opcodes import NOTIFICATION_XID, SYNC_CONNECTED, EventType, OpCode, Perms
+from consensus_lab.zookeeper.wire.records import Id
+
+REPLY = struct.Struct(">iiqi")
+"""The beginning of every reply: length of the rest, xid, zxid, error."""
+
+HEADER_SIZE = 16
+"""The size of a reply's header without the length."""
+
+EVENT = struct.Struct(">iiqiiii")
+"""The beginning of a watch event: the same fields, then event type, state, length of the path."""
+
+Read = Callable[["Connection", int, bytes, int, int], int]
+"""Answers a read request. Arguments: connection, xid, the bytes, and where in them the record begins and ends.
+
+Returns the approximate size of the answer in bytes.
+"""
+
+Take = Callable[["Connection", int, bytes, int, int], bool | None]
+"""Takes in any other request, with the arguments of a `Read`. Returns True to ignore all further requests."""
+
+
+class Follower(NamedTuple):
+    """A read request that waits until this number of its connection's writes are answered."""
+
+    writes: int
+    read: Read
+    xid: int
+    data: bytes
+
+
+class Served(NamedTuple):
+    """The last answered request, for statistics of connections."""
+
+    type: int
+    xid: int
+    zxid: int
+
+
+REFUSED = OpCode.notification
+"""The type that is noted for a refused write."""
+NOTHING = Served(REFUSED, -1, -1)
+
+
+class SaslExchange(Protocol):
+    """The server's side of a SASL exchange. It uses random numbers, so the caller creates it."""
+
+    authorization_id: str | None
+    """The client's user after a successful exchange, else None."""
+
+    def evaluate(self, token: bytes) -> bytes | None:
+        """Return the answer to a token. Raises ValueError if the exchange has failed."""
+
+
+class Connection:
+    """The state of one connection.
+
+    The caller must send the bytes in `out` and empty it. When `closing` is set and `out` is sent, it must close the
+    connection.
+    """
+
+    __slots__ = (
+        "_authority",
+        "_spoken",
+        "address",
+        "applied",
+        "closing",
+        "established",
+        "event_bytes",
+        "followers",
+        "full",
+        "ids",
+        "last",
+        "last_response",
+        "latency",
+        "old_client",
+        "out",
+        "received",
+        "rest",
+        "sasl",
+        "sent",
+        "session",
+        "throttled",
+        "timeout",
+        "written",
+    )
+
+    def __init__(self, address: str, ids: Ids, authority: Authority, spoken: dict[Connection, None], now: int) -> None:
+        self.address = address
+        self.ids: Ids = (Id("ip", address), *ids)
+        self.session: Session | None = None  # None before the ConnectRequest
+        self.timeout = 0  # ms, as negotiated
+        self.out: list[bytes] = []
+        self.rest = b""  # the beginning of an incomplete frame
+        self.written = self.applied = 0  # the number of its writes, and of those that are answered
+        self.followers: deque[Follower] = deque()  # reads that wait for earlier writes
+        self.full = False  # `rest` may have complete requests, which wait until earlier ones are answered
+        self.closing = False  # close after `out` is sent; all further requests are ignored
+        self.throttled = False  # the current data waited too long: refuse its requests
+        self.old_client = False  # the client is older than read-only mode: its messages have no such field
+        self.sasl: SaslExchange | None = None
+        self._authority = authority
+        self._spoken = spoken
+        self.established = now
+        self.event_bytes = 0  # bytes of watch events that were sent
+        self.count_anew()
+
+    def count_anew(self) -> None:
+        """Reset the statistics of this connection."""
+        self.received = self.sent = 0  # packets
+        self.last = NOTHING
+        self.last_response = 0  # the time, in ms on the monotonic clock
+        self.latency = Latency()
+
+    @property
+    def session_id(self) -> int:
+        return self.session.id if self.session else 0
+
+    @property
+    def waiting(self) -> int:
+        """The number of its requests that are not answered yet."""
+        return self.written - self.applied + len(self.followers)
+
+    def say(self, frame: bytes) -> None:
+        """Append a frame to the output, unless the connection is closing."""
+        if self.closing:
+            return
+        self.out.append(frame)
+        self.sent += 1
+        self._spoken[self] = None
+
+    def reply(self, xid: int, zxid: int, error: int = 0, body: bytes = b"") -> None:
+        """Answer one request. An error has only a header."""
+        if self.closing:
+            return
+        self.out += (REPLY.pack(HEADER_SIZE + len(body), xid, zxid, error), body)
+        self.sent += 1
+        self._spoken[self] = None
+
+    def room_for(self, replies: int) -> list[bytes]:
+        """Return the list for the next replies: `out`, or a list that is discarded if the connection is closing."""
+        if self.closing:
+            return []
+        self.sent += replies
+        self._spoken[self] = None
+        return self.out
+
+    def answer_in_turn(self, read: Read, xid: int, data: bytes) -> None:
+        """Answer a read request now, or after the writes before it."""
+        if self.written > self.applied:
+            self.followers.append(Follower(self.written, read, xid, data))
+        else:
+            read(self, xid, data, 0, len(data))
+
+    def close(self) -> None:
+        """Close the connection after the waiting output is sent."""
+        self.closing = True
+        self._spoken[self] = None
+
+    def notify(self, event: EventType, path: str, zxid: int, acl: AccessList | None) -> None:
+        """Send a watch event, unless the client may not read the node."""
+        if self._authority.allows(acl, Perms.READ, self.ids):
+            name = path.encode()
+            length = EVENT.size - 4 + len(name)
+            self.event_bytes += length
+            self.say(EVENT.pack(length, NOTIFICATION_XID, zxid, 0, event, SYNC_CONNECTED, len(name)) + name)
+
+
+class Latency:
+    """The time that requests took, in ms."""
+
+    __slots__ = ("count", "last", "max", "min", "total")
+
+    def __init__(self) -> None:
+        self.count = self.total = self.max = self.last = 0
+        self.min = 0
+
+    def add(self, latency: int, times: int = 1) -> None:
+        """Add a number of requests that took this long."""
+        if latency < self.min or not self.count:
+            self.min = latency
+        if latency > self.max:
+            self.max = latency
+        self.count += times
+        self.total += latency * times
+        self.last = latency
+
+    @property
+    def average(self) -> float:
+        return self.total / self.count if self.count else 0.0

@@ -1,0 +1,123 @@
+"""One node of the tree: its data, its Stat, and its children. (Apache: DataNode.java.)"""
+
+from __future__ import annotations
+
+import struct
+
+from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER
+from consensus_lab.zookeeper.wire.jute import NULL, utf8
+from consensus_lab.zookeeper.wire.numbers import INT_MASK
+from consensus_lab.zookeeper.wire.records import StatPersisted
+
+STAT = struct.Struct(">qqqqIIIqIIq")
+_LENGTH = struct.Struct(">i")
+_TTL_OWNERS = 0xFF00000000000000
+
+
+class DataNode:
+    """A node of the tree.
+
+    The Stat is stored as in the log: `cversion` counts all children ever created, and `ephemeral_owner` is used for
+    sessions, containers and TTLs. Clients get the result of `stat`.
+    """
+
+    open = False  # only a ChangeRecord knows whether every client may change the node
+
+    __slots__ = (
+        "acl",
+        "aversion",
+        "children",
+        "ctime",
+        "cversion",
+        "czxid",
+        "data",
+        "digest",
+        "ephemeral_owner",
+        "listing",
+        "mtime",
+        "mzxid",
+        "pzxid",
+        "reply",
+        "version",
+        "watched",
+    )
+
+    def __init__(self, data: bytes | None, acl: int, zxid: int, time: int, owner: int) -> None:
+        self.data = data
+        self.acl = acl  # the ACL's number in the ACL cache
+        self.czxid = self.mzxid = self.pzxid = zxid
+        self.ctime = self.mtime = time  # ms since the epoch
+        self.version = self.cversion = self.aversion = 0
+        self.ephemeral_owner = owner
+        self.children: dict[str, None] | None = None  # paths in the order of creation; None before the first one
+        self.digest = 0
+        self.watched = False  # whether its data may have watches; if not, skip the table
+        self.reply: bytes | None = None  # cached answer to getData; None after a change
+        self.listing: bytes | None = None  # cached answer to getChildren; None after a change
+
+    @classmethod
+    def restored(cls, data: bytes | None, acl: int, stat: StatPersisted) -> DataNode:
+        """Create a node from a snapshot."""
+        node = cls(data, acl, stat.czxid, stat.ctime, stat.ephemeral_owner)
+        node.mzxid, node.pzxid, node.mtime = stat.mzxid, stat.pzxid, stat.mtime
+        node.version, node.cversion, node.aversion = stat.version, stat.cversion, stat.aversion
+        return node
+
+    def child_names(self) -> list[str]:
+        """The names of the children, in the order of creation."""
+        return [path[path.rindex("/") + 1 :] for path in self.children or ()]
+
+    def persisted(self) -> StatPersisted:
+        """The Stat in the form of snapshots."""
+        return StatPersisted(
+            self.czxid,
+            self.mzxid,
+            self.ctime,
+            self.mtime,
+            self.version,
+            self.cversion,
+            self.aversion,
+            self.ephemeral_owner,
+            self.pzxid,
+        )
+
+    def encoded_stat(self, children: int | None = None) -> bytes:
+        """Encode the Stat for clients: 68 bytes. Its cversion counts both creations and deletions of children."""
+        if children is None:
+            children = len(self.children) if self.children else 0
+        return STAT.pack(
+            self.czxid,
+            self.mzxid,
+            self.ctime,
+            self.mtime,
+            self.version & INT_MASK,
+            (self.cversion * 2 - children) & INT_MASK,
+            self.aversion & INT_MASK,
+            self.ephemeral_owner and told_owner(self.ephemeral_owner),
+            len(self.data) if self.data else 0,
+            children,
+            self.pzxid,
+        )
+
+    def encoded_reply(self) -> bytes:
+        """Encode data and Stat as the answer to getData. It is cached until the node changes."""
+        reply = self.reply
+        if reply is None:
+            data = self.data
+            body = NULL if data is None else _LENGTH.pack(len(data)) + data
+            reply = self.reply = body + self.encoded_stat()
+        return reply
+
+    def encoded_listing(self) -> bytes:
+        """Encode the children's names as the answer to getChildren. It is cached until the node changes."""
+        listing = self.listing
+        if listing is None:
+            names = [utf8(name) for name in self.child_names()]
+            parts = [_LENGTH.pack(len(name)) + name for name in names]
+            listing = self.listing = _LENGTH.pack(len(names)) + b"".join(parts)
+        return listing
+
+
+def told_owner(owner: int) -> int:
+    """The session that owns a node, as clients see it. It is 0 for containers and nodes with a TTL."""
+    return 0 if owner == CONTAINER_OWNER or owner & _TTL_OWNERS == _TTL_OWNERS else owner

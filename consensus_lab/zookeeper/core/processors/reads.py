@@ -1,0 +1,276 @@
+"""Read requests: they do not change the tree, and are answered from it without a transaction.
+
+Each has a method that makes the body of its reply; `answer` does the common work. The most frequent reads have a fast
+path in `hot`. (Apache: FinalRequestProcessor.java.)
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from consensus_lab.zookeeper.core.acl import user_of
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.processors.final import MULTI_END
+from consensus_lab.zookeeper.core.requests import Op, decode_request
+from consensus_lab.zookeeper.core.settings import Settings
+from consensus_lab.zookeeper.core.watches import Mode, WatchManager
+from consensus_lab.zookeeper.wire.errors import Code, KeeperError
+from consensus_lab.zookeeper.wire.jute import JuteError, encode
+from consensus_lab.zookeeper.wire.opcodes import PING_XID, AddWatchMode, EventType, OpCode, Perms, WatcherType
+from consensus_lab.zookeeper.wire.paths import ROOT
+from consensus_lab.zookeeper.wire.records import (
+    ACL,
+    AddWatchRequest,
+    CheckWatchesRequest,
+    ClientInfo,
+    ErrorResponse,
+    ExistsRequest,
+    GetACLRequest,
+    GetAllChildrenNumberRequest,
+    GetAllChildrenNumberResponse,
+    GetChildren2Request,
+    GetChildrenRequest,
+    GetDataRequest,
+    GetEphemeralsRequest,
+    GetEphemeralsResponse,
+    Id,
+    MultiHeader,
+    RemoveWatchesRequest,
+    SetWatches,
+    SetWatches2,
+    SyncRequest,
+    SyncResponse,
+    WhoAmIResponse,
+)
+
+
+class Reads:
+    """Answers read requests."""
+
+    def __init__(self, tree: DataTree, settings: Settings, authority: Authority) -> None:
+        self._tree = tree
+        self._settings = settings
+        self._authority = authority
+
+    def answer(self, type: int, connection: Connection, xid: int, data: bytes, at: int, end: int) -> int:
+        """Answer one request. If it cannot be decoded, it is refused, and the connection stays open."""
+        body = b""
+        try:
+            record = None if type in WITHOUT_RECORD else decode_request(type, data[at:end])
+            body = WAYS[type](self, connection, record)
+        except KeeperError as error:
+            connection.reply(xid, self._tree.last_processed_zxid, error.code)
+        except JuteError:
+            connection.reply(xid, self._tree.last_processed_zxid, Code.MARSHALLINGERROR)
+        else:
+            connection.reply(PING_XID if type == OpCode.ping else xid, self._tree.last_processed_zxid, Code.OK, body)
+        return len(body)
+
+    # -- nodes -------------------------------------------------------------------------------------------------------
+
+    def exists(self, connection: Connection, asked: ExistsRequest) -> bytes:
+        """Return the Stat. A missing node needs no permission, and may be watched."""
+        if "\0" in asked.path:
+            raise KeeperError(Code.BADARGUMENTS)
+        node = self._tree.nodes.get(asked.path)
+        if node is not None:
+            self._demand(connection, node, Perms.READ)
+        if asked.watch:
+            self._tree.watch_data(asked.path, connection)
+        if node is None:
+            raise KeeperError(Code.NONODE)
+        return node.encoded_stat()
+
+    def get_data(self, connection: Connection, asked: GetDataRequest) -> bytes:
+        node = self._readable(connection, asked.path)
+        if asked.watch:
+            self._tree.watch_data(asked.path, connection)
+        return node.encoded_reply()
+
+    def get_children(self, connection: Connection, asked: GetChildrenRequest) -> bytes:
+        return self._children(connection, asked.path, asked.watch).encoded_listing()
+
+    def get_children2(self, connection: Connection, asked: GetChildren2Request) -> bytes:
+        node = self._children(connection, asked.path, asked.watch)
+        return node.encoded_listing() + node.encoded_stat()
+
+    def get_all_children_number(self, connection: Connection, asked: GetAllChildrenNumberRequest) -> bytes:
+        self._readable(connection, asked.path)
+        return encode(GetAllChildrenNumberResponse(self._tree.descendants(asked.path)))
+
+    def get_acl(self, connection: Connection, asked: GetACLRequest) -> bytes:
+        """Return the ACL. For clients that may not change it, digests are shortened to the user."""
+        node = self._tree.nodes.get(asked.path)
+        if node is None:
+            raise KeeperError(Code.NONODE)
+        self._demand(connection, node, Perms.READ | Perms.ADMIN)
+        acl = self._tree.acls[node.acl]
+        if not self._authority.allows(acl, Perms.ADMIN, connection.ids):
+            acl = tuple(ACL(entry.perms, _without_secret(entry.id)) for entry in acl)
+        return len(acl).to_bytes(4, "big") + b"".join(map(encode, acl)) + node.encoded_stat()
+
+    def get_ephemerals(self, connection: Connection, asked: GetEphemeralsRequest) -> bytes:
+        """List ephemeral nodes of this session.
+
+        null, "" and "/" mean all; any other prefix is compared as plain text.
+        """
+        prefix = asked.prefix_path or ""
+        if prefix.strip() in ("", ROOT):
+            prefix = ""
+        paths = self._tree.ephemerals.get(connection.session_id, ())
+        return encode(GetEphemeralsResponse(tuple(path for path in paths if path.startswith(prefix))))
+
+    def multi_read(self, connection: Connection, ops: tuple[Op, ...]) -> bytes:
+        """Answer each operation separately: a failure does not stop the others."""
+        results = []
+        for op in ops:
+            type, error = op.type, Code.OK
+            try:
+                body = WAYS[op.type](self, connection, op.record)
+            except KeeperError as refusal:
+                type, error = OpCode.error, refusal.code
+                body = encode(ErrorResponse(error))
+            results.append(encode(MultiHeader(type, False, error)) + body)
+        return b"".join(results) + MULTI_END
+
+    # -- watches -----------------------------------------------------------------------------------------------------
+
+    def set_watches(self, connection: Connection, asked: SetWatches | SetWatches2) -> bytes:
+        """Restore the watches of a client that has reconnected.
+
+        It sends the last zxid that it knows. It gets an event for each later change; all other watches are set again.
+        """
+        watch_data, watch_children = self._tree.watch_data, self._tree.child_watches.add
+        for path in asked.data_watches:
+            self._watch_again(watch_data, connection, path, self._tree.missed(path, asked.relative_zxid))
+        for path in asked.exist_watches:
+            created = EventType.NodeCreated if path in self._tree.nodes else None
+            self._watch_again(watch_data, connection, path, created)
+        for path in asked.child_watches:
+            node = self._tree.nodes.get(path)
+            changed = EventType.NodeChildrenChanged if node and node.pzxid > asked.relative_zxid else None
+            self._watch_again(watch_children, connection, path, changed if node else EventType.NodeDeleted)
+        if isinstance(asked, SetWatches2):
+            for path in asked.persistent_watches:
+                self._watch(connection, path, Mode.PERSISTENT)
+            for path in asked.persistent_recursive_watches:
+                self._watch(connection, path, Mode.RECURSIVE)
+        return b""
+
+    @staticmethod
+    def _watch_again(
+        watch: Callable[[str, Connection], None], connection: Connection, path: str, missed: EventType | None
+    ) -> None:
+        if missed is None:
+            watch(path, connection)
+        else:
+            connection.notify(missed, path, -1, None)
+
+    def add_watch(self, connection: Connection, asked: AddWatchRequest) -> bytes:
+        if asked.mode not in set(AddWatchMode):
+            raise JuteError(f"unknown watch mode {asked.mode}")
+        persistent = asked.mode == AddWatchMode.PERSISTENT
+        if asked.path is not None:  # null is not an error, but there is nothing to watch
+            self._watch(connection, asked.path, Mode.PERSISTENT if persistent else Mode.RECURSIVE)
+        return encode(ErrorResponse(Code.OK))
+
+    def _watch(self, connection: Connection, path: str, mode: Mode) -> None:
+        """Add a persistent watch.
+
+        A recursive watch gets an event for each new child from that child's creation, so it needs only one table.
+        """
+        self._tree.watch_data(path, connection, mode)
+        if mode is Mode.PERSISTENT:
+            self._tree.child_watches.add(path, connection, mode)
+
+    def check_watches(self, connection: Connection, asked: CheckWatchesRequest) -> bytes:
+        path, meant = asked.path, self._meant(asked.type)
+        if path is None or not any(watches.watching(path, connection, mode) for watches, mode in meant):
+            raise KeeperError(Code.NOWATCHER)
+        return b""
+
+    def remove_watches(self, connection: Connection, asked: RemoveWatchesRequest) -> bytes:
+        path, meant = asked.path, self._meant(asked.type)
+        removed = [watches.remove(path, connection, mode) for watches, mode in meant if path is not None]
+        if True not in removed:
+            raise KeeperError(Code.NOWATCHER)
+        return b""
+
+    def _meant(self, type: int) -> list[tuple[WatchManager, Mode | None]]:
+        data, children = self._tree.data_watches, self._tree.child_watches
+        match type:
+            case WatcherType.Children:
+                return [(children, Mode.STANDARD)]
+            case WatcherType.Data:
+                return [(data, Mode.STANDARD)]
+            case WatcherType.Persistent:
+                return [(children, Mode.PERSISTENT), (data, Mode.PERSISTENT)]
+            case WatcherType.PersistentRecursive:
+                return [(data, Mode.RECURSIVE)]
+            case WatcherType.Any:
+                return [(children, None), (data, None)]
+            case _:
+                raise JuteError(f"unknown watcher type {type}")
+
+    # -- the rest ----------------------------------------------------------------------------------------------------
+
+    def ping(self, connection: Connection, asked: None) -> bytes:
+        return b""
+
+    def sync(self, connection: Connection, asked: SyncRequest) -> bytes:
+        """Answer at once: a standalone server has no leader to catch up with. The path need not exist."""
+        return encode(SyncResponse(asked.path))
+
+    def who_am_i(self, connection: Connection, asked: None) -> bytes:
+        providers = self._settings.providers
+        infos = tuple(ClientInfo(id.scheme or "", user_of(id, providers)) for id in connection.ids)
+        return encode(WhoAmIResponse(infos))
+
+    def _children(self, connection: Connection, path: str, watch: bool) -> DataNode:
+        node = self._readable(connection, path)
+        if watch:
+            self._tree.child_watches.add(path, connection)
+        return node
+
+    def _readable(self, connection: Connection, path: str) -> DataNode:
+        node = self._tree.nodes.get(path)
+        if node is None:
+            raise KeeperError(Code.NONODE)
+        self._demand(connection, node, Perms.READ)
+        return node
+
+    def _demand(self, connection: Connection, node: DataNode, perms: int) -> None:
+        self._authority.demand(self._tree.acls[node.acl], perms, connection.ids)
+
+
+def _without_secret(id: Id) -> Id:
+    if id.scheme != "digest" or ":" not in (id.id or ""):
+        return id
+    return Id(id.scheme, f"{(id.id or '').partition(':')[0]}:x")
+
+
+WITHOUT_RECORD = frozenset({OpCode.ping, OpCode.who_am_i})
+
+WAYS: dict[int, Callable[[Reads, Connection, Any], bytes]] = {
+    OpCode.exists: Reads.exists,
+    OpCode.get_data: Reads.get_data,
+    OpCode.get_children: Reads.get_children,
+    OpCode.get_children2: Reads.get_children2,
+    OpCode.get_all_children_number: Reads.get_all_children_number,
+    OpCode.get_acl: Reads.get_acl,
+    OpCode.get_ephemerals: Reads.get_ephemerals,
+    OpCode.multi_read: Reads.multi_read,
+    OpCode.set_watches: Reads.set_watches,
+    OpCode.set_watches2: Reads.set_watches,
+    OpCode.add_watch: Reads.add_watch,
+    OpCode.check_watches: Reads.check_watches,
+    OpCode.remove_watches: Reads.remove_watches,
+    OpCode.ping: Reads.ping,
+    OpCode.sync: Reads.sync,
+    OpCode.who_am_i: Reads.who_am_i,
+}
+"""The method for each read request."""

@@ -1,0 +1,160 @@
+"""Applies logged transactions that no local client waits for. A learner has thousands of them a second.
+
+The two most frequent ones, setData and create, are decoded directly from their bytes; all others use the general codec.
+A property test compares the two ways.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, OPEN_ID
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.core.txns import HEADER, OPEN_LIST, decode_txn
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+
+_new = tuple.__new__  # makes a NamedTuple in half the time of its class
+_int = struct.Struct(">i").unpack_from
+_head = struct.Struct(">qiqqii").unpack_from  # the header, and the length of the path
+_ephemeral_and_cversion = struct.Struct(">?i").unpack_from
+_digest = struct.Struct(">iQ")
+TYPE = HEADER.size - 4
+PATH = HEADER.size + 4
+"""Where the type is in every transaction, and where the path begins in a common one."""
+
+BEHIND_DATA = {OpCode.set_data: 4 + _digest.size, OpCode.create: len(OPEN_LIST) + 5 + _digest.size}
+"""Bytes after the data of a common transaction: a version, or the open ACL and two more fields; then the digest."""
+
+BEHIND_WRITTEN, BEHIND_CREATED = BEHIND_DATA.values()
+
+
+class Write(NamedTuple):
+    """A decoded setData."""
+
+    cxid: int
+    zxid: int
+    time: int
+    path: str
+    data: bytes
+    version: int
+
+
+class Birth(NamedTuple):
+    """A decoded create of a node with the open ACL."""
+
+    cxid: int
+    zxid: int
+    parent_path: str
+    path: str
+    node: DataNode
+    parent_cversion: int
+
+
+def read_write(record: bytes) -> Write | None:
+    """Decode a common setData. Return None for one of another form."""
+    _, cxid, zxid, time, type, length = _head(record)
+    path_end = PATH + length
+    if type != OpCode.set_data:
+        return None
+    end = path_end + 4 + _int(record, path_end)[0]
+    if end < path_end + 4 or len(record) != end + BEHIND_WRITTEN:
+        return None
+    path = str(record[PATH:path_end], "utf-8", "replace")
+    return _new(Write, (cxid, zxid, time, path, record[path_end + 4 : end], _int(record, end)[0]))
+
+
+def read_birth(record: bytes) -> Birth | None:
+    """Decode a common create. Return None for one of another form."""
+    client, cxid, zxid, time, type, length = _head(record)
+    path_end = PATH + length
+    if type not in (OpCode.create, OpCode.create2):
+        return None
+    end = path_end + 4 + _int(record, path_end)[0]
+    if end < path_end + 4 or len(record) != end + BEHIND_CREATED or not record.startswith(OPEN_LIST, end):
+        return None
+    path = str(record[PATH:path_end], "utf-8", "replace")
+    ephemeral, cversion = _ephemeral_and_cversion(record, end + len(OPEN_LIST))
+    node = DataNode(record[path_end + 4 : end], OPEN_ID, zxid, time, client if ephemeral else 0)
+    return _new(Birth, (cxid, zxid, path[: path.rfind("/")], path, node, cversion))
+
+
+class Replay:
+    """Applies common transactions, and compares only the last digest of a row. Call `end` after the last one."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._tree = database.tree
+        self._digest_from = database.digest_from_zxid  # earlier ones may already be applied
+        self._births: dict[str, Birth] = {}  # new nodes below one parent, which are added to the tree together
+        self._parent_path: str | None = None
+        self.last: bytes | None = None  # the last transaction, until its digest is compared
+
+    def take(self, record: bytes) -> bool:
+        """Apply a transaction. Return False, and change nothing, if it is not a common one."""
+        take = WAYS.get(_int(record, TYPE)[0])
+        if take is None or not take(self, record):
+            return False
+        self.last = record
+        return True
+
+    def _write(self, record: bytes) -> bool:
+        self.settle()
+        write = read_write(record)
+        if write is None or write.path not in self._tree.nodes or write.zxid < self._digest_from:
+            return False
+        _, zxid, time, path, data, version = write
+        self._tree.set_data(path, data, version, zxid, time)
+        self._tree.last_processed_zxid = zxid
+        return True
+
+    def _create(self, record: bytes) -> bool:
+        birth = read_birth(record)
+        if birth is None or birth.zxid < self._digest_from:
+            return False
+        if birth.parent_path != self._parent_path:
+            self.settle()
+            self._parent_path = birth.parent_path if birth.parent_path in self._tree.nodes else None
+        path = birth.path
+        if self._parent_path is None or path in self._tree.nodes or path in self._births:
+            return False
+        self._births[path] = birth
+        return True
+
+    def settle(self) -> None:
+        """Add the new nodes to the tree."""
+        self._parent_path = None
+        if self._births:
+            births, self._births = self._births, {}
+            tree, last = self._tree, next(reversed(births.values()))
+            if tree.is_unobserved(last.parent_path, births):
+                nodes = {path: birth.node for path, birth in births.items()}
+                tree.add_unobserved(last.parent_path, nodes, OPEN_ACL_UNSAFE, last.parent_cversion, last.zxid)
+            else:
+                for path, birth in births.items():
+                    tree.add(path, birth.node, OPEN_ACL_UNSAFE, birth.parent_cversion, birth.zxid)
+            tree.last_processed_zxid = last.zxid
+
+    def end(self) -> None:
+        """Compare the tree's digest with the one in the last transaction, and count a difference."""
+        self.settle()
+        if self.last is not None and self._tree.digests:
+            version, digest = _digest.unpack_from(self.last, len(self.last) - _digest.size)
+            self._database.mismatches += version == VERSION and digest != self._tree.digest
+        self.last = None
+
+
+WAYS = {OpCode.set_data: Replay._write, OpCode.create: Replay._create, OpCode.create2: Replay._create}
+
+
+def replay_all(database: Database, records: Iterable[bytes]) -> None:
+    """Apply these transactions in order. In a row of common ones, only the last digest is compared."""
+    replay = Replay(database)
+    for record in records:
+        if not replay.take(record):
+            replay.end()
+            database.replay(*decode_txn(record))
+    replay.end()

@@ -1,0 +1,193 @@
+"""Requests: the state of a write on its way through the processors, and the decoding of requests.
+
+(Apache: Request.java, MultiOperationRecord.java, Op.java.)
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError
+from consensus_lab.zookeeper.wire.opcodes import EPHEMERAL_MODES, MODES, TTL_MODES, CreateMode, OpCode
+from consensus_lab.zookeeper.wire.records import (
+    AddWatchRequest,
+    AuthPacket,
+    CheckVersionRequest,
+    CheckWatchesRequest,
+    CreateRequest,
+    CreateTTLRequest,
+    DeleteContainerRequest,
+    DeleteRequest,
+    ErrorTxn,
+    ExistsRequest,
+    GetACLRequest,
+    GetAllChildrenNumberRequest,
+    GetChildren2Request,
+    GetChildrenRequest,
+    GetDataRequest,
+    GetEphemeralsRequest,
+    GetSASLRequest,
+    MultiHeader,
+    ReconfigRequest,
+    RemoveWatchesRequest,
+    SetACLRequest,
+    SetDataRequest,
+    SetWatches,
+    SetWatches2,
+    SyncRequest,
+)
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.core.connection import Connection
+
+REQUEST_RECORDS: dict[int, type] = {
+    OpCode.create: CreateRequest,
+    OpCode.create2: CreateRequest,
+    OpCode.create_container: CreateRequest,
+    OpCode.create_ttl: CreateTTLRequest,
+    OpCode.delete: DeleteRequest,
+    OpCode.delete_container: DeleteContainerRequest,
+    OpCode.exists: ExistsRequest,
+    OpCode.get_data: GetDataRequest,
+    OpCode.set_data: SetDataRequest,
+    OpCode.get_acl: GetACLRequest,
+    OpCode.set_acl: SetACLRequest,
+    OpCode.get_children: GetChildrenRequest,
+    OpCode.get_children2: GetChildren2Request,
+    OpCode.get_all_children_number: GetAllChildrenNumberRequest,
+    OpCode.get_ephemerals: GetEphemeralsRequest,
+    OpCode.sync: SyncRequest,
+    OpCode.check: CheckVersionRequest,
+    OpCode.reconfig: ReconfigRequest,
+    OpCode.check_watches: CheckWatchesRequest,
+    OpCode.remove_watches: RemoveWatchesRequest,
+    OpCode.set_watches: SetWatches,
+    OpCode.set_watches2: SetWatches2,
+    OpCode.add_watch: AddWatchRequest,
+    OpCode.auth: AuthPacket,
+    OpCode.sasl: GetSASLRequest,
+}
+"""The record after a request's header. A multi has several of these; other types of requests have none."""
+
+OPS_WITHIN: dict[int, frozenset[OpCode]] = {
+    OpCode.multi_read: frozenset({OpCode.get_data, OpCode.get_children}),
+    OpCode.multi: frozenset(
+        {
+            OpCode.create,
+            OpCode.create2,
+            OpCode.create_container,
+            OpCode.create_ttl,
+            OpCode.delete,
+            OpCode.set_data,
+            OpCode.check,
+        }
+    ),
+}
+"""The operations that are allowed in each type of multi."""
+
+
+HERE = "here"
+"""The owner of a session whose client is connected to this server."""
+
+
+class Op(NamedTuple):
+    """One operation of a multi."""
+
+    type: int
+    record: Any
+
+
+class Request:
+    """A write on its way: requested by a client or by this server, assigned a zxid, logged, applied, answered."""
+
+    __slots__ = (
+        "connection",
+        "digest",
+        "ids",
+        "now",
+        "owner",
+        "record",
+        "session_id",
+        "txn",
+        "txn_type",
+        "type",
+        "xid",
+        "zxid",
+    )
+
+    def __init__(
+        self, connection: Connection | None, session_id: int, xid: int, type: int, record: Any, ids: Ids, now: Now
+    ) -> None:
+        self.connection = connection
+        self.session_id = session_id
+        self.xid = xid
+        self.type = type
+        self.record = record
+        self.ids = ids
+        self.now = now  # the time of its arrival
+        self.owner: object = HERE
+        self.zxid = -1
+        self.txn_type = type
+        self.txn: Any = None
+        self.digest: int | None = None  # the tree's digest after this write
+
+    def fail(self, code: Code) -> None:
+        """Refuse the request. The log then contains the error."""
+        self.txn_type = OpCode.error
+        self.txn = ErrorTxn(code)
+        self.digest = None
+
+
+@dataclass(slots=True)
+class Row:
+    """Successive writes from one connection, or from this server itself, that arrived together."""
+
+    connection: Connection | None
+    now: Now
+    writes: list[Any]
+
+
+def decode_request(type: int, data: bytes, at: int = 0) -> Any:
+    """Decode the record after a request's header. Raises JuteError."""
+    archive = InputArchive(data, at)
+    if type in OPS_WITHIN:
+        return decode_multi(archive, OPS_WITHIN[type])
+    return archive.read_record(REQUEST_RECORDS[type])
+
+
+def decode_multi(archive: InputArchive, allowed: frozenset[OpCode]) -> tuple[Op, ...]:
+    """Decode the operations of a multi, up to its end mark. Raises JuteError, also for a read among writes."""
+    ops = []
+    while not (header := archive.read_record(MultiHeader)).done:
+        if header.type not in allowed:
+            raise JuteError(f"Invalid type of op: {header.type}")
+        record: Any = archive.read_record(REQUEST_RECORDS[header.type])
+        if record.path is None:
+            raise JuteError("a path is null, but must not be")
+        ops.append(_settled(header.type, record))
+    return tuple(ops)
+
+
+def _settled(type: int, record: Any) -> Op:
+    """Return the operation with its real type: a create's mode can change it. Reads in a multi set no watches."""
+    if isinstance(record, CreateRequest):
+        if record.flags not in MODES or record.flags in TTL_MODES:
+            raise JuteError(f"invalid flag {record.flags} for create mode")
+        if record.flags == CreateMode.CONTAINER:
+            return Op(OpCode.create_container, record)
+    elif isinstance(record, CreateTTLRequest):
+        if record.flags not in TTL_MODES:
+            return _settled(OpCode.create, CreateRequest(record.path, record.data, record.acl, record.flags))
+    elif isinstance(record, GetDataRequest | GetChildrenRequest):
+        return Op(type, replace(record, watch=False))
+    return Op(type, record)
+
+
+def creates_ephemeral(record: Any) -> bool:
+    """Return whether a request, or an operation in it, creates an ephemeral node."""
+    records = [op.record for op in record] if isinstance(record, tuple) else [record]
+    return any(isinstance(asked, CreateRequest) and asked.flags in EPHEMERAL_MODES for asked in records)

@@ -1,0 +1,387 @@
+"""A ZooKeeper server without sockets, disk or clock: it turns requests into log records and replies.
+
+    server = Server(database, Settings(), now)      # a loaded Database; Now(wall, elapsed) in ms
+                                                    # admit=... may refuse a client that asks for a session;
+                                                    # audit=... logs who writes what
+    connection = server.connect("10.1.2.3", now)    # a new client; ids=... are those of its TLS certificate
+    server.receive(connection, data, now)           # any part of its stream; replies go to connection.out
+    records = server.take_records()                 # write them to the log, with one fsync for all
+    server.durable(len(records), now)               # they are on disk: creates their replies and events
+    for spoken in server.take_spoken(): ...         # connections with new output, or to be closed
+    server.receive(connection, b"", now)            # if it was `full`, after all its output is sent
+    server.tick(now)                                # about once per tick: sessions and containers expire
+    server.closed(connection)                       # the connection ended, or was closed because of `closing`
+
+Data that arrives together is one batch: call `receive` for all of it, then write the log once. A read is answered when
+it is received, and a write when it is durable. A read that follows a write on the same connection is answered after
+it, so that the answers on a connection have the order of its requests. (Apache: ZooKeeperServer.java,
+NIOServerCnxn.java.)
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
+
+from consensus_lab.zookeeper.core.acl import Ids
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.connection import Connection, Follower, Latency, Read, Served, Take
+from consensus_lab.zookeeper.core.containers import ContainerManager
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.identification import Identification
+from consensus_lab.zookeeper.core.large_requests import LargeRequests
+from consensus_lab.zookeeper.core.processors import Chain, standalone_chain
+from consensus_lab.zookeeper.core.processors.audit import Audit
+from consensus_lab.zookeeper.core.processors.hot import CreateDecoder, HotReads, decode_set_data
+from consensus_lab.zookeeper.core.processors.hot_writes import HotWrites, TakeRow
+from consensus_lab.zookeeper.core.processors.reads import WAYS, Reads
+from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral, decode_request
+from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
+from consensus_lab.zookeeper.core.sessions import Session, SessionTracker
+from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.jute import JuteError
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import DeleteContainerRequest
+
+HEAD = struct.Struct(">iii")
+"""The beginning of a request's frame: length, xid, type."""
+
+MOST_ANSWERED = 1 << 20
+"""With this number of unsent bytes, a client's further requests wait until its answers are sent."""
+
+ASSUMED_SIZE = MOST_ANSWERED >> 8
+"""The assumed size of an answer that must wait for a write."""
+
+NOTHING: Mapping[int, Any] = {}
+"""The requests that are allowed before authentication, if a scheme is enforced."""
+
+
+class Server:
+    """A standalone server. Its state is in `database`. It sends nothing that depends on records that are not durable.
+
+    It is not a kernel `Process`, because a `Context` for each request would cost more than the request. It keeps the
+    same promise, with the methods that a kernel `Node` has: nothing is sent before the records in `take_records` are
+    reported as `durable`.
+    """
+
+    def __init__(
+        self,
+        database: Database,
+        settings: Settings,
+        now: Now,
+        admit: Admit = lambda request: True,
+        audit: Audit | None = None,
+    ) -> None:
+        database.bury_dead_sessions()
+        self.database = database
+        self.settings = settings
+        self.now = now
+        self.latency = Latency()
+        self.received = 0  # packets
+        self.closed_sessions = self.expired_sessions = 0
+        self.throttled = 0  # requests refused because they waited too long
+        self.unheard = 0  # answers to writes whose clients had disconnected
+        self.sessions = self._make_tracker(now)
+        for session_id, timeout in database.sessions.items():
+            self.sessions.track(session_id, timeout, now.elapsed)
+        self.connections: dict[int, Connection] = {}  # the current connections by session id
+        self._spoken: dict[Connection, None] = {}
+        self.authority = Authority(settings)
+        self._containers = ContainerManager(settings, now)
+        self._chain = self._make_chain(audit)
+        self._identification = Identification(settings)
+        self._opening = self._make_opening(admit)
+        self.large = LargeRequests(settings.large_request_threshold, settings.large_requests_most)
+        self._reads = self._quick_reads = self._ways_to_read()
+        self._hot = HotWrites(*self._chain)
+        self._rows = {} if audit else self._short_ways_to_take()
+        self._takes = self._limited(self._ways_to_take())
+
+    def _make_tracker(self, now: Now) -> SessionTracker:
+        """Create the tracker of the sessions."""
+        return SessionTracker(self.settings.tick_time, self.settings.server_id, now.elapsed)
+
+    def _make_chain(self, audit: Audit | None) -> Chain:
+        """Create the chain of processors."""
+        told = self.settings, self.authority, self.database, self.sessions, self.connections, self.latency
+        return standalone_chain(*told, audit)
+
+    def _make_opening(self, admit: Admit) -> SessionOpening:
+        """Create the part that begins and ends sessions."""
+        return SessionOpening(self.settings, self.database.tree, self.sessions, self.connections, self._chain, admit)
+
+    # -- input from clients ------------------------------------------------------------------------------------------
+
+    def take_no_short_cuts(self) -> None:
+        """Pass every request through each part of the server, so that a part can be replaced. This is slower."""
+        self._quick_reads, self._rows = {}, {}
+
+    def connect(self, address: str, now: Now, ids: Ids = ()) -> Connection:
+        """Register a new client from `address`. `ids` are further ids that it has proven."""
+        return Connection(address, ids, self.authority, self._spoken, now.elapsed)
+
+    def receive(self, connection: Connection, data: bytes, now: Now) -> None:
+        """Take in a part of a client's stream. It may begin and end anywhere in a frame."""
+        if connection.closing:
+            return
+        self._set_time(now)
+        if connection.rest:
+            data = connection.rest + data
+        at = 0
+        if connection.session is None:
+            at = self._opening.greet(connection, data, now)
+        elif not self.sessions.touch(connection.session.id, connection.timeout, now.elapsed):
+            return  # the session is over, and its connection is about to close: ignore further requests
+        if connection.session is not None and not connection.closing:
+            at = self._take_frames(connection, data, at)
+        connection.rest = data[at:]
+        if connection.out:
+            self._spoken[connection] = None
+
+    def closed(self, connection: Connection) -> None:
+        """Remove a connection that has ended. Its watches are deleted; its session lives until it expires."""
+        connection.closing = True
+        self.unheard += connection.written - connection.applied
+        self.database.tree.data_watches.forget(connection)
+        self.database.tree.child_watches.forget(connection)
+        if self.connections.get(connection.session_id) is connection:
+            del self.connections[connection.session_id]
+        self._spoken.pop(connection, None)
+
+    # -- disk and clock ------------------------------------------------------------------------------------------------
+
+    def take_records(self) -> list[bytes]:
+        """Remove and return the transactions for the log, in order. Call `durable` when they are written."""
+        return self._chain.sync.take_records()
+
+    def durable(self, count: int, now: Now) -> None:
+        """Apply and answer the next `count` transactions, which are now on disk, and the reads that waited for them."""
+        self._set_time(now)
+        self._chain.sync.durable(count)
+        self._chain.sync.release_reads()
+
+    def tick(self, now: Now) -> None:
+        """End the sessions that have expired, and delete unused containers and expired TTL nodes."""
+        self._set_time(now)
+        for session in self.sessions.expired(now.elapsed):
+            self._expire(session)
+        for path in self._containers.due(self.database.tree, now):
+            record = DeleteContainerRequest(path)
+            self._chain.prep.process(Request(None, 0, 0, OpCode.delete_container, record, (), now))
+
+    def expire(self, session_id: int, now: Now) -> None:
+        """End a session now, as if its client had been silent for too long."""
+        self._set_time(now)
+        session = self.sessions.sessions.get(session_id)
+        if session is not None and not session.closing:
+            session.closing = True
+            self._expire(session)
+
+    def _expire(self, session: Session) -> None:
+        self._opening.expire(session, self.now)
+        self.expired_sessions += 1
+        self.closed_sessions += 1
+
+    def take_spoken(self) -> list[Connection]:
+        """Remove and return the connections with new output, or to be closed, each once."""
+        spoken = list(self._spoken)
+        self._spoken.clear()
+        return spoken
+
+    @property
+    def outstanding(self) -> int:
+        """The number of writes that are not applied yet."""
+        return len(self._chain.sync)
+
+    @property
+    def last_zxid(self) -> int:
+        """The last zxid that was assigned to a write, which may not be applied yet."""
+        return self._chain.prep.zxid
+
+    @property
+    def remade_replies(self) -> int:
+        """The number of replies to getData that had to be encoded again, because the node had changed."""
+        return self._hot_reads.remade
+
+    def _set_time(self, now: Now) -> None:
+        self.now = self._hot.now = now
+        self._chain.final.now = now.elapsed
+
+    # -- frames ------------------------------------------------------------------------------------------------------
+
+    def _take_frames(self, connection: Connection, data: bytes, at: int) -> int:
+        """Take in every complete frame from `at` on. Returns the offset of the first incomplete one."""
+        admitted = self._identification.admits(connection) and not connection.throttled
+        reads, rows, takes = (self._quick_reads, self._rows, self._takes) if admitted else (NOTHING, NOTHING, NOTHING)
+        longest, end = self.settings.longest_frame, len(data)
+        count = xid = type = said = 0
+        while end - at >= HEAD.size and said < MOST_ANSWERED:
+            length, xid, type = HEAD.unpack_from(data, at)
+            stop = at + 4 + length
+            if stop > end or not 8 <= length <= longest:
+                break
+            if type in rows and (taken := self._take_row(type, connection, data, at)) > at:
+                at = taken
+                continue
+            count += 1
+            read = reads.get(type)
+            if read is None:
+                take = takes.get(type) or partial(self._take, type)
+                if take(connection, xid, data, at + 12, stop):
+                    break
+            elif connection.written > connection.applied:
+                connection.followers.append(Follower(connection.written, read, xid, data[at + 12 : stop]))
+                said += ASSUMED_SIZE
+            else:
+                said += read(connection, xid, data, at + 12, stop)
+            at = stop
+        connection.full = said >= MOST_ANSWERED
+        if end - at >= 4 and not 8 <= LENGTH.unpack_from(data, at)[0] <= longest:
+            connection.close()  # invalid length: close the connection without a reply
+        self._count(connection, count, xid, type)
+        return at
+
+    def _take_row(self, type: int, connection: Connection, data: bytes, at: int) -> int:
+        """Take in successive writes. Returns the offset of the first unusual one."""
+        session = connection.session
+        if session is None or not self._owns(session) or len(data) - at > self.settings.longest_frame:
+            return at
+        before = connection.written
+        at = self._rows[type](connection, data, at)
+        self.received += connection.written - before
+        connection.received += connection.written - before
+        return at
+
+    def _owns(self, session: Session) -> bool:
+        """Return whether the session is known to belong to this server. Otherwise Prep checks each request."""
+        return session.owner is HERE
+
+    def _count(self, connection: Connection, count: int, xid: int, type: int) -> None:
+        """Update the statistics for a batch. Its reads were answered at once."""
+        self.received += count
+        connection.received += count
+        if type in self._reads and not connection.waiting:
+            self.latency.add(0, count)
+            connection.latency.add(0, count)
+            connection.last = Served(type, xid, self.database.tree.last_processed_zxid)
+            connection.last_response = self.now.elapsed
+
+    def _take(self, type: int, connection: Connection, xid: int, data: bytes, at: int, end: int) -> bool | None:
+        """Take in a request that is not a read, or a read from a client that is not authenticated."""
+        if type == OpCode.auth:
+            return self._identification.authenticate(connection, xid, data[at:end])
+        if type == OpCode.sasl:
+            return self._identification.exchange(connection, xid, data[at:end])
+        if not self._identification.admits(connection):
+            return self._identification.turn_away(connection, xid)
+        if connection.throttled and type not in (OpCode.ping, OpCode.close_session):
+            self.throttled += 1
+            self._refuse(connection, xid, Code.THROTTLEDOP)
+            return False
+        if type in self._takes:
+            return self._takes[type](connection, xid, data, at, end)
+        if type in self._reads:
+            connection.answer_in_turn(self._reads[type], xid, data[at:end])
+            return False
+        connection.reply(xid, -1, Code.UNIMPLEMENTED)
+        connection.close()
+        return True
+
+    # -- reads and writes --------------------------------------------------------------------------------------------
+
+    def _ways_to_read(self) -> dict[int, Read]:
+        reads = Reads(self.database.tree, self.settings, self.authority)
+        self._hot_reads = hot = HotReads(self.database.tree, reads)
+        return {type: partial(reads.answer, type) for type in WAYS} | {
+            OpCode.get_data: hot.get_data,
+            OpCode.exists: hot.exists,
+            OpCode.get_children: hot.get_children,
+            OpCode.ping: hot.ping,
+        }
+
+    def _ways_to_take(self) -> dict[int, Take]:
+        creates = CreateDecoder()
+        general = [OpCode.delete, OpCode.delete_container, OpCode.set_acl, OpCode.create_ttl]
+        general += [OpCode.multi, OpCode.reconfig]
+        takes: dict[int, Take] = {type: self._way(type, partial(_decode, type)) for type in general}
+        for type in (OpCode.create, OpCode.create2, OpCode.create_container):
+            takes[type] = self._way(type, partial(creates.decode, type))
+        takes[OpCode.set_data] = self._way(OpCode.set_data, decode_set_data)
+        takes[OpCode.close_session] = self._close_session
+        return takes
+
+    def _short_ways_to_take(self) -> dict[int, TakeRow]:
+        """The fast path for frequent writes.
+
+        Not used if quotas are enforced, digests are off, or large requests are limited.
+        """
+        if self.settings.enforce_quota or self._chain.prep.changes.tree_digest is None or self.large.limited:
+            return {}
+        hot = self._hot
+        return {
+            OpCode.set_data: hot.set_data,
+            OpCode.create: partial(hot.create, int(OpCode.create)),
+            OpCode.create2: partial(hot.create, int(OpCode.create2)),
+        }
+
+    def _limited(self, takes: dict[int, Take]) -> dict[int, Take]:
+        """The same functions, with a check of the size if large requests are limited."""
+        if not self.large.limited:
+            return takes
+        limited: dict[int, Take] = {type: partial(self._take_unless_too_large, take) for type, take in takes.items()}
+        return limited | {OpCode.close_session: self._close_session}
+
+    def _way(self, type: OpCode, decode: Decode) -> Take:
+        return partial(self._write, int(type), decode)
+
+    def _write(
+        self, type: int, decode: Decode, connection: Connection, xid: int, data: bytes, at: int, end: int
+    ) -> None:
+        """Pass a write to the chain. One that cannot be decoded fails there, and also uses a zxid."""
+        session = connection.session
+        assert session is not None
+        try:
+            record = decode(data, at, end)
+        except JuteError:
+            type, record = OpCode.error, None
+        if session.local and creates_ephemeral(record) and not self._opening.upgrade(session, self.now):
+            self._refuse(connection, xid, Code.EPHEMERALONLOCALSESSION)
+            return
+        request = Request(connection, session.id, xid, type, record, connection.ids, self.now)
+        self._chain.prep.process(request)
+
+    def _take_unless_too_large(
+        self, take: Take, connection: Connection, xid: int, data: bytes, at: int, end: int
+    ) -> bool | None:
+        """Take in a write if the limit for large requests allows it. Otherwise close the connection."""
+        if self.large.admit(end - at, self._chain.prep.zxid + 1, self.database.tree.last_processed_zxid):
+            return take(connection, xid, data, at, end)
+        connection.close()
+        return True
+
+    def _close_session(self, connection: Connection, xid: int, data: bytes, at: int, end: int) -> bool:
+        """Handle the client's last request. All data after it is ignored."""
+        self.closed_sessions += 1
+        self._opening.close(connection, xid, self.now)
+        return True
+
+    def _refuse(self, connection: Connection, xid: int, code: Code) -> None:
+        """Refuse a request without a transaction, in the order of the requests."""
+
+        def refuse(connection: Connection, xid: int, data: bytes, at: int, end: int) -> int:
+            connection.reply(xid, self.database.tree.last_processed_zxid, code)
+            return 0
+
+        connection.answer_in_turn(refuse, xid, b"")
+
+
+Decode = Callable[[bytes, int, int], Any]
+"""Decodes the record of a request. Arguments: the bytes, and where it begins and ends. Raises JuteError."""
+
+
+def _decode(type: int, data: bytes, at: int, end: int) -> Any:
+    return decode_request(type, data[at:end])

@@ -1,0 +1,283 @@
+"""The format of snapshots: sessions, access control lists (ACLs) and nodes, with checksums. Encodes and decodes them.
+
+    file   = FileHeader {"ZKSN", 2, -1}, sessions, lists, nodes, seal [, digest, seal [, last zxid, seal]]
+    seal   = long Adler-32 of every byte before it, ustring "/"
+
+The digest came with ZooKeeper 3.6 and the last zxid with 3.9: older files end earlier, and older readers stop reading
+there. A snapshot may be fuzzy: if the tree changed while it was written, the log must be replayed from the snapshot's
+zxid on to make it consistent. The caller must write parents before children. Files and compression are handled
+elsewhere. (Apache: FileSnap.java, SerializeUtils.java.)
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import NamedTuple, Protocol
+from zlib import adler32
+
+from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError, OutputArchive, encode, utf8
+from consensus_lab.zookeeper.wire.records.data import ACL, StatPersisted
+from consensus_lab.zookeeper.wire.records.persistence import FileHeader
+
+MAGIC = int.from_bytes(b"ZKSN", "big")
+VERSION = 2
+HEADER = encode(FileHeader(MAGIC, VERSION, -1))
+DIGEST_VERSION = 2
+END_OF_NODES = b"\0\0\0\1/"
+LAST_BYTES = END_OF_NODES
+"""The end of every complete snapshot. Apache uses it to detect one that was cut off."""
+
+INT = struct.Struct(">i")
+LONG = struct.Struct(">q")
+NODE = struct.Struct(">qqqqqiiiqq")  # the ACL's number and StatPersisted
+NO_DATA = INT.pack(-1)
+SEALED_ZXID = LONG.size * 2 + len(END_OF_NODES)
+BATCH = 512  # nodes that are checksummed and written together
+
+
+class SnapshotError(Exception):
+    """The bytes are not a complete snapshot. `offset` is the place of the error."""
+
+    def __init__(self, offset: int, sentence: str) -> None:
+        super().__init__(sentence)
+        self.offset = offset
+
+
+class Persisted(Protocol):
+    """Anything with the fields of a StatPersisted, such as a node of the tree."""
+
+    czxid: int
+    mzxid: int
+    ctime: int
+    mtime: int
+    version: int
+    cversion: int
+    aversion: int
+    ephemeral_owner: int
+    pzxid: int
+
+
+class Node(NamedTuple):
+    """One node: its path (the root's is empty), its data, the number of its ACL, and its persisted Stat."""
+
+    path: str
+    data: bytes | None
+    acl: int
+    stat: StatPersisted
+
+
+class Digest(NamedTuple):
+    """The digest of the whole tree after the transaction `zxid`."""
+
+    zxid: int
+    version: int
+    value: int
+
+
+Closing = tuple[Digest | None, int | None]
+"""The parts after the first checksum in newer versions: the digest, and the last zxid in the tree."""
+
+
+class Snapshot(NamedTuple):
+    """The contents of a snapshot: timeouts (ms) by session id, ACLs by number, and the nodes."""
+
+    sessions: dict[int, int]
+    lists: dict[int, tuple[ACL, ...]]
+    nodes: list[Node]
+    digest: Digest | None = None
+    last_zxid: int | None = None
+
+
+# -- values to bytes ---------------------------------------------------------------------------------------------------
+
+
+def opening(sessions: Mapping[int, int], lists: Mapping[int, tuple[ACL, ...]]) -> bytes:
+    """Encode everything before the nodes."""
+    archive = OutputArchive()
+    archive.parts.append(HEADER)
+    archive.write_int(len(sessions))
+    for session, timeout in sessions.items():
+        archive.write_long(session)
+        archive.write_int(timeout)
+    archive.write_int(len(lists))
+    for number, acl in lists.items():
+        archive.write_long(number)
+        archive.write_vector(acl, OutputArchive.write_record)
+    return archive.getvalue()
+
+
+def encoded(path: str, data: bytes | None, acl: int, stat: Persisted) -> bytes:
+    """One node."""
+    name = utf8(path)
+    content = NO_DATA if data is None else INT.pack(len(data)) + data
+    numbers = NODE.pack(
+        acl,
+        stat.czxid,
+        stat.mzxid,
+        stat.ctime,
+        stat.mtime,
+        stat.version,
+        stat.cversion,
+        stat.aversion,
+        stat.ephemeral_owner,
+        stat.pzxid,
+    )
+    return b"%b%b%b%b" % (INT.pack(len(name)), name, content, numbers)
+
+
+def chunks(
+    sessions: Mapping[int, int],
+    lists: Mapping[int, tuple[ACL, ...]],
+    nodes: Iterable[tuple[str, bytes | None, int, Persisted]],
+    closing: Callable[[], Closing] = lambda: (None, None),
+) -> Iterator[bytes]:
+    """Encode a snapshot in pieces. Between two pieces the tree, and so `nodes`, may change.
+
+    `nodes` has the fields of `Node`, but its stat may be any object with the right fields; it is read at once.
+    `closing` is called after the last node, for the final state of the tree.
+    """
+    summed = Sealing()
+    yield summed.add(opening(sessions, lists))
+    batch: list[bytes] = []
+    for path, data, acl, stat in nodes:
+        batch.append(encoded(path, data, acl, stat))
+        if len(batch) == BATCH:
+            yield summed.add(b"".join(batch))
+            batch.clear()
+    yield summed.add(b"".join((*batch, END_OF_NODES)))
+    yield summed.seal()
+    digest, last_zxid = closing()
+    if digest is not None:
+        yield summed.add(LONG.pack(digest.zxid) + INT.pack(digest.version) + LONG.pack(signed(digest.value)))
+        yield summed.seal()
+    if last_zxid is not None:
+        yield summed.add(LONG.pack(last_zxid))
+        yield summed.seal()
+
+
+class Sealing:
+    """Computes the checksum of all bytes added so far."""
+
+    def __init__(self) -> None:
+        self._sum = 1
+
+    def add(self, data: bytes) -> bytes:
+        self._sum = adler32(data, self._sum)
+        return data
+
+    def seal(self) -> bytes:
+        """Return the checksum so far, which is itself added."""
+        return self.add(LONG.pack(self._sum) + END_OF_NODES)
+
+
+def signed(value: int) -> int:
+    """Convert a number of 64 bits to Java's long."""
+    return value - (1 << 64) if value >= 1 << 63 else value
+
+
+# -- bytes to values ---------------------------------------------------------------------------------------------------
+
+
+class SnapshotReader:
+    """Reads a snapshot in order: the sessions and ACLs at once, then all `nodes`, then `finish`.
+
+    The data is valid only after `finish` has checked every checksum. Each step raises SnapshotError.
+    """
+
+    def __init__(self, data: bytes | memoryview) -> None:
+        self._archive = InputArchive(data)
+        try:
+            self.sessions, self.lists = read_opening(self._archive)
+        except JuteError as error:
+            raise SnapshotError(self._archive.at, str(error)) from error
+
+    @property
+    def at(self) -> int:
+        """The number of bytes read so far."""
+        return self._archive.at
+
+    def nodes(self) -> Iterator[Node]:
+        """Yield every node, parents first."""
+        return read_nodes(self._archive)
+
+    def finish(self) -> Closing:
+        """Return the digest and the last zxid, if they are there."""
+        try:
+            check_seal(self._archive)
+            return read_rest(self._archive)
+        except JuteError as error:
+            raise SnapshotError(self._archive.at, str(error)) from error
+
+
+def read_snapshot(data: bytes | memoryview) -> Snapshot:
+    """Decode a whole snapshot. Raises SnapshotError unless all its checksums are right."""
+    reader = SnapshotReader(data)
+    nodes = list(reader.nodes())
+    return Snapshot(reader.sessions, reader.lists, nodes, *reader.finish())
+
+
+def read_opening(archive: InputArchive) -> tuple[dict[int, int], dict[int, tuple[ACL, ...]]]:
+    """Decode the header, the sessions and the ACLs."""
+    header = archive.read_record(FileHeader)
+    if header.magic != MAGIC:
+        raise SnapshotError(0, f"a snapshot begins with {MAGIC:#x}, but this file with {header.magic & 0xFFFFFFFF:#x}")
+    sessions = {archive.read_long(): archive.read_int() for _ in range(archive.read_int())}
+    lists = {archive.read_long(): read_list(archive) for _ in range(archive.read_int())}
+    return sessions, lists
+
+
+def read_list(archive: InputArchive) -> tuple[ACL, ...]:
+    return archive.read_vector(lambda inner: inner.read_record(ACL)) or ()
+
+
+def read_nodes(archive: InputArchive) -> Iterator[Node]:
+    """Decode nodes up to the path ``/``, which marks their end."""
+    data, at, size = memoryview(archive.data), archive.at, len(archive.data)
+    try:
+        while True:
+            start, at = at, at + INT.size
+            length = INT.unpack_from(data, start)[0]
+            path = str(data[at : at + check_length(length, size - at, start)], "utf-8", "replace")
+            at += length
+            if path == "/":
+                break
+            length, at = INT.unpack_from(data, at)[0], at + INT.size
+            content = None
+            if length != -1:
+                content = bytes(data[at : at + check_length(length, size - at, start)])
+                at += length
+            number, *stat = NODE.unpack_from(data, at)
+            archive.at = at = at + NODE.size
+            yield Node(path, content, number, StatPersisted(*stat))
+    except struct.error as error:
+        raise SnapshotError(at, "the file ends before the end mark of the nodes") from error
+    archive.at = at
+
+
+def check_length(length: int, left: int, at: int) -> int:
+    """Return the length if that many bytes follow. Otherwise raise SnapshotError."""
+    if not 0 <= length <= left:
+        raise SnapshotError(at, f"{length} bytes should follow, but there are {left}")
+    return length
+
+
+def check_seal(archive: InputArchive) -> None:
+    """Compare the checksum here with that of all bytes before it."""
+    end = archive.at
+    found = archive.read_long()
+    archive.read_ustring()
+    if found != adler32(memoryview(archive.data)[:end]):
+        raise SnapshotError(end, "the checksum of the bytes before it is wrong")
+
+
+def read_rest(archive: InputArchive) -> Closing:
+    """Decode the parts after the first checksum, as far as they are there. The digest may be missing."""
+    digest = last_zxid = None
+    if archive.rest > SEALED_ZXID:
+        digest = Digest(archive.read_long(), archive.read_int(), archive.read_long() % (1 << 64))
+        check_seal(archive)
+    if archive.rest:
+        last_zxid = archive.read_long()
+        check_seal(archive)
+    return digest, last_zxid

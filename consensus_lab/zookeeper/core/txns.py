@@ -1,0 +1,163 @@
+"""The encoding of transactions: a header, the change, and the tree's digest after it.
+
+The log contains these bytes, and a leader proposes them. (Apache: SerializeUtils.java, Request.getSerializeData.)
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError, decode, encode, utf8
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.records import (
+    CheckVersionTxn,
+    CloseSessionTxn,
+    CreateContainerTxn,
+    CreateSessionTxn,
+    CreateTTLTxn,
+    CreateTxn,
+    CreateTxnV0,
+    DeleteTxn,
+    ErrorTxn,
+    MultiTxn,
+    SetACLTxn,
+    SetDataTxn,
+    Txn,
+    TxnDigest,
+    TxnHeader,
+)
+
+
+class Part(NamedTuple):
+    """One operation in a multi's transaction, which is a tuple of them."""
+
+    type: int
+    txn: Any
+
+
+TXN_RECORDS: dict[int, type] = {
+    OpCode.create: CreateTxn,
+    OpCode.create2: CreateTxn,
+    OpCode.create_ttl: CreateTTLTxn,
+    OpCode.create_container: CreateContainerTxn,
+    OpCode.delete: DeleteTxn,
+    OpCode.delete_container: DeleteTxn,
+    OpCode.set_data: SetDataTxn,
+    OpCode.reconfig: SetDataTxn,
+    OpCode.set_acl: SetACLTxn,
+    OpCode.create_session: CreateSessionTxn,
+    OpCode.close_session: CloseSessionTxn,
+    OpCode.error: ErrorTxn,
+    OpCode.multi: MultiTxn,
+}
+"""The record after the header, by transaction type."""
+
+SUB_TXN_RECORDS: dict[int, type] = TXN_RECORDS | {OpCode.check: CheckVersionTxn}
+"""The record of an operation in a multi, by its type."""
+
+HEADER = struct.Struct(">qiqqi")
+_DIGEST = struct.Struct(">iQ")
+_SIGNED = struct.Struct(">q")
+_int = struct.Struct(">i").pack
+_EPHEMERAL_AND_CVERSION = struct.Struct(">?i")
+OPEN_LIST = _int(len(OPEN_ACL_UNSAFE)) + b"".join(map(encode, OPEN_ACL_UNSAFE))
+
+
+class LoggedTxn(NamedTuple):
+    """One transaction.
+
+    `txn` is None for a closeSession from a server older than 3.6; `digest` is None if digests were off.
+    """
+
+    header: TxnHeader
+    txn: Any
+    digest: TxnDigest | None
+
+
+def encode_txn(session_id: int, cxid: int, zxid: int, time: int, type: int, txn: Any, digest: int | None) -> bytes:
+    """Encode one transaction. `digest` is the tree's digest after it, or None if digests are off."""
+    header = HEADER.pack(session_id, cxid, zxid, time, type)
+    tail = b"" if digest is None else _DIGEST.pack(VERSION, digest)
+    return b"%b%b%b" % (header, encode_body(txn), tail)
+
+
+def digest_within(record: bytes) -> int | None:
+    """The tree's digest in the bytes of a transaction that was written with one, or None for a refusal."""
+    if HEADER.unpack_from(record)[-1] == OpCode.error:
+        return None
+    digest: int = _SIGNED.unpack_from(record, len(record) - _SIGNED.size)[0]
+    return digest
+
+
+def encode_body(txn: Any) -> bytes:
+    """Encode the record between header and digest, or in an operation of a multi."""
+    return b"" if txn is None else SHORT_WAYS.get(txn.__class__, encode)(txn)
+
+
+def encode_multi(parts: tuple[Part, ...]) -> bytes:
+    """Encode a multi. Each operation is encoded as it would be alone."""
+    return encode(MultiTxn(tuple([Txn(type, encode_body(txn)) for type, txn in parts])))
+
+
+def encode_set_data(txn: SetDataTxn) -> bytes:
+    """The same bytes as from the general codec, but faster: every second write is one of these."""
+    path, data = utf8(txn.path), txn.data
+    if data is None:
+        return encode(txn)
+    return b"%b%b%b%b%b" % (_int(len(path)), path, _int(len(data)), data, _int(txn.version))
+
+
+def encode_create(txn: CreateTxn) -> bytes:
+    """The same, for nodes with the open ACL."""
+    path, data = utf8(txn.path), txn.data
+    if data is None or txn.acl is not OPEN_ACL_UNSAFE:
+        return encode(txn)
+    tail = _EPHEMERAL_AND_CVERSION.pack(txn.ephemeral, txn.parent_cversion)
+    return b"%b%b%b%b%b%b" % (_int(len(path)), path, _int(len(data)), data, OPEN_LIST, tail)
+
+
+SHORT_WAYS: dict[type, Callable[[Any], bytes]] = {
+    SetDataTxn: encode_set_data,
+    CreateTxn: encode_create,
+    tuple: encode_multi,
+}
+"""The encoders for records that the general codec cannot encode, or not as fast."""
+
+
+def decode_txn(data: bytes) -> LoggedTxn:
+    """Decode a transaction. Raises JuteError for an unknown type or invalid bytes."""
+    archive = InputArchive(data)
+    header = archive.read_record(TxnHeader)
+    if header.type not in TXN_RECORDS:
+        raise JuteError(f"Unsupported Txn with type={header.type}")
+    txn = _decode_body(archive, header.type)
+    try:
+        return LoggedTxn(header, txn, archive.read_record(TxnDigest))
+    except JuteError:
+        return LoggedTxn(header, txn, None)
+
+
+def _decode_body(archive: InputArchive, type: int) -> Any:
+    start = archive.at
+    try:
+        txn: Any = archive.read_record(TXN_RECORDS[type])
+        return tuple(map(_decode_part, txn.txns)) if type == OpCode.multi else txn
+    except JuteError:
+        archive.at = start
+        if type == OpCode.close_session:
+            return None
+        if type != OpCode.create:
+            raise
+    old = archive.read_record(CreateTxnV0)
+    return CreateTxn(old.path, old.data, old.acl, old.ephemeral, -1)
+
+
+def _decode_part(part: Txn) -> Part:
+    cls = SUB_TXN_RECORDS.get(part.type)
+    if cls is None:
+        raise JuteError(f"Invalid type of op: {part.type}")
+    return Part(part.type, decode(cls, part.data or b""))

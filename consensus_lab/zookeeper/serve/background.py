@@ -1,0 +1,129 @@
+"""Runs servers in this process, each on its own event loop and thread. Recipes, tests and the site use it."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from typing import Any, TypeVar
+
+from consensus_lab.zookeeper.serve.configuration.config import Config, read_config
+from consensus_lab.zookeeper.serve.ensemble.member import Member
+from consensus_lab.zookeeper.serve.errors import ServeError
+from consensus_lab.zookeeper.serve.foreground import loop_factory
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.standalone import Standalone
+
+T = TypeVar("T")
+
+PATIENCE = 120.0
+"""Seconds to wait before an operation counts as failed."""
+LOOK_EVERY = 0.05
+"""Seconds between two looks whether an ensemble has a leader."""
+
+
+def nothing(server: Standalone) -> None:
+    """The default for `prepare`: leave the server as it is."""
+
+
+class BackgroundServer:
+    """Starts serving when it is created. `failure` says why it could not start, or why it had to stop."""
+
+    def __init__(self, config: Config, prepare: Callable[[Standalone], None] = nothing) -> None:
+        self.failure: ServeError | None = None
+        self._config = config
+        self._prepare = prepare
+        self._started = threading.Event()
+        self._thread = threading.Thread(target=self._run)
+        self._thread.start()
+        if not self._started.wait(PATIENCE):
+            raise TimeoutError("the server did not start")
+
+    def _run(self) -> None:
+        with asyncio.Runner(loop_factory=loop_factory()) as runner:
+            runner.run(self._serve())
+
+    async def _serve(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self.server = Standalone(self._config) if self._config.ensemble is None else Member(self._config)
+        try:
+            await self.server.start()
+            self._prepare(self.server)
+            self._started.set()
+            await self.server.ended.wait()
+            self.failure = self.server.failure
+        except ServeError as error:
+            self.failure = error
+        finally:
+            await self.server.stop()
+            self._started.set()
+
+    @property
+    def port(self) -> int:
+        """The port for clients."""
+        return self.server.client_port
+
+    def ask(self, coroutine: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine on the server's loop, and return its result."""
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(PATIENCE)
+
+    def wait(self) -> None:
+        """Wait until the server has ended by itself."""
+        self._thread.join(PATIENCE)
+        if self._thread.is_alive():
+            raise TimeoutError("the server did not end")
+
+    def stop(self) -> None:
+        """Shut the server down cleanly."""
+        with suppress(RuntimeError):  # the loop is closed: the server has ended by itself
+            self._loop.call_soon_threadsafe(self.server.ended.set)
+        self.wait()
+
+
+def config_in(folder: Path, *lines: str) -> Config:
+    """A configuration with its data in `folder`/data, a free loopback port, all words, and no admin server."""
+    given = [f"dataDir={folder / 'data'}", "clientPort=0", "clientPortAddress=127.0.0.1"]
+    given += ["admin.enableServer=false", "4lw.commands.whitelist=*", *lines]
+    path = folder / "zoo.cfg"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("\n".join(given) + "\n")
+    return read_config(path)
+
+
+@contextmanager
+def serving(folder: Path, *lines: str, prepare: Callable[[Standalone], None] = nothing) -> Iterator[BackgroundServer]:
+    """Run a server over `folder`/data, with these extra lines in zoo.cfg. Raises ServeError if it cannot start."""
+    running = BackgroundServer(config_in(folder, *lines), prepare)
+    try:
+        if running.failure is not None:
+            raise running.failure
+        yield running
+    finally:
+        running.stop()
+
+
+@contextmanager
+def serving_together(folder: Path, size: int, *lines: str) -> Iterator[list[BackgroundServer]]:
+    """Run an ensemble, each server over a folder of its own. The block begins when all of them serve clients.
+
+    Raises ServeError if a server cannot start, and TimeoutError.
+    """
+    ports = iter(free_ports(2 * size, ()))
+    members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in range(1, size + 1)]
+    with ExitStack() as running:
+        servers = []
+        for sid in range(1, size + 1):
+            data = folder / str(sid) / "data"
+            data.mkdir(parents=True)
+            (data / "myid").write_text(f"{sid}\n")
+            limits = ("initLimit=10", "syncLimit=5")
+            servers.append(running.enter_context(serving(folder / str(sid), *limits, *members, *lines)))
+        late = time.monotonic() + PATIENCE
+        while any(isinstance(each.server, Member) and each.server.mode == "looking" for each in servers):
+            if time.monotonic() > late:
+                raise TimeoutError("the servers did not elect a leader")
+            time.sleep(LOOK_EVERY)
+        yield servers

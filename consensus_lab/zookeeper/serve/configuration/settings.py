@@ -1,0 +1,229 @@
+"""Every setting of this server: its key, its kind and its default, as in the ZooKeeper administrator's guide.
+
+A key is written as in zoo.cfg if Apache reads it from there (server/quorum/QuorumPeerConfig.java). Otherwise it is a
+system property: with ``zookeeper.`` in front (zoo.cfg has such a key without this prefix) or without (Apache accepts
+those only as -D). `config.py` reads the values.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field, fields
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.zookeeper.serve.configuration.value_kinds import (
+    ADDRESS,
+    BOUND,
+    COMPRESSION,
+    COUNT,
+    DECODED,
+    DEFAULT_METRICS,
+    DIGEST,
+    FILE,
+    FLAG,
+    FOLDER,
+    INTERVAL,
+    LOGIN_FILE,
+    METRICS,
+    MILLISECONDS,
+    MOST_LONG,
+    PART,
+    PORT,
+    TEXT,
+    WORDS,
+    YES_NO,
+    Kind,
+    choice,
+    number,
+)
+
+CLIENT_AUTH = choice(need="need", want="want", none="none")
+
+
+def setting(key: str, kind: Kind, default: Any = None) -> Any:
+    """A field with the value of this key."""
+    return field(default=default, metadata={"key": key, "kind": kind})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Settings:
+    """The settings of one server. Times are in milliseconds unless the name says otherwise."""
+
+    # -- addresses and folders -----------------------------------------------------------------------------------------
+    data_dir: Path = setting("dataDir", FOLDER)
+    data_log_dir: Path | None = setting("dataLogDir", FOLDER)
+    client_port: int | None = setting("clientPort", PORT)
+    client_port_address: str | None = setting("clientPortAddress", ADDRESS)
+    secure_client_port: int | None = setting("secureClientPort", PORT)
+    secure_client_port_address: str | None = setting("secureClientPortAddress", ADDRESS)
+    listen_backlog: int = setting("clientPortListenBacklog", number(), -1)
+
+    # -- sessions and limits -------------------------------------------------------------------------------------------
+    tick_time: int = setting("tickTime", number(1), 3000)
+    min_session_timeout: int = setting("minSessionTimeout", number(-1), -1)
+    max_session_timeout: int = setting("maxSessionTimeout", number(-1), -1)
+    max_client_cnxns: int = setting("maxClientCnxns", BOUND, 60)
+    max_cnxns: int = setting("zookeeper.maxCnxns", BOUND, 0)
+    keep_alive: bool = setting("zookeeper.clientTcpKeepAlive", FLAG, False)
+    quorum_keep_alive: bool = setting("zookeeper.tcpKeepAlive", FLAG, False)  # on connections for elections
+    sessionless_timeout: int = setting("zookeeper.nio.sessionlessCnxnTimeout", MILLISECONDS, 10_000)
+    max_buffer: int = setting("jute.maxbuffer", DECODED, 0xFFFFF)
+    outstanding_limit: int = setting("zookeeper.globalOutstandingLimit", number(1), 1000)
+    max_buffer_extra: int | None = setting("zookeeper.jute.maxbuffer.extrasize", DECODED)  # no effect: jute.MAX_BUFFER
+    large_request_threshold: int = setting("zookeeper.largeRequestThreshold", number(-1), -1)
+    large_requests_most: int = setting("zookeeper.largeRequestMaxBytes", COUNT, 100 * 1024 * 1024)
+
+    # -- throttles -----------------------------------------------------------------------------------------------------
+    throttle_tokens: int = setting("zookeeper.connection_throttle_tokens", COUNT, 0)
+    throttle_fill_time: int = setting("zookeeper.connection_throttle_fill_time", number(1), 1)
+    throttle_fill_count: int = setting("zookeeper.connection_throttle_fill_count", number(1), 1)
+    throttle_freeze_time: int = setting("zookeeper.connection_throttle_freeze_time", number(-1), -1)
+    throttle_drop_increase: float = setting("zookeeper.connection_throttle_drop_increase", PART, 0.02)
+    throttle_drop_decrease: float = setting("zookeeper.connection_throttle_drop_decrease", PART, 0.002)
+    throttle_decrease_ratio: float = setting("zookeeper.connection_throttle_decrease_ratio", PART, 0.0)
+    throttle_weighed: bool = setting("zookeeper.connection_throttle_weight_enabled", FLAG, False)
+    throttle_global_weight: int = setting("zookeeper.connection_throttle_global_session_weight", number(1), 3)
+    throttle_renew_weight: int = setting("zookeeper.connection_throttle_renew_session_weight", number(1), 2)
+    throttle_local_weight: int = setting("zookeeper.connection_throttle_local_session_weight", number(1), 1)
+    request_throttle_most: int = setting("zookeeper.request_throttle_max_requests", COUNT, 0)
+    request_throttle_stall: int = setting("zookeeper.request_throttle_stall_time", MILLISECONDS, 100)  # no effect
+    request_throttle_drop_stale: bool = setting("zookeeper.request_throttle_drop_stale", FLAG, True)
+    stale_connection_check: bool = setting("zookeeper.request_stale_connection_check", FLAG, True)
+    stale_latency_check: bool = setting("zookeeper.request_stale_latency_check", FLAG, False)
+    throttled_op_wait: int = setting("zookeeper.throttled_op_wait_time", MILLISECONDS, 0)
+
+    # -- files ---------------------------------------------------------------------------------------------------------
+    snap_count: int = setting("zookeeper.snapCount", number(), 100_000)
+    snap_size_limit_kb: int = setting("zookeeper.snapSizeLimitInKb", number(-1, MOST_LONG), 4_194_304)
+    log_size_limit_kb: int = setting("zookeeper.txnLogSizeLimitInKb", number(-1, MOST_LONG), -1)
+    prealloc_kb: int = setting("zookeeper.preAllocSize", COUNT, 65_536)
+    force_sync: bool = setting("zookeeper.forceSync", YES_NO, True)
+    fsync_warning: int = setting("zookeeper.fsync.warningthresholdms", MILLISECONDS, 1000)
+    max_batch_size: int = setting("zookeeper.maxBatchSize", COUNT, 1000)
+    snapshot_compression: str = setting("zookeeper.snapshot.compression.method", COMPRESSION, "")
+    trust_empty_snapshot: bool = setting("zookeeper.snapshot.trust.empty", FLAG, False)
+    autocreate_data_dir: bool = setting("zookeeper.datadir.autocreate", FLAG, True)
+    autocreate_database: bool = setting("zookeeper.db.autocreate", FLAG, True)
+    purge_retain: int = setting("autopurge.snapRetainCount", number(), 3)
+    purge_interval: int = setting("autopurge.purgeInterval", INTERVAL, 0)
+    serialize_last_zxid: bool = setting("zookeeper.serializeLastProcessedZxid.enabled", FLAG, True)
+
+    # -- handling of requests ------------------------------------------------------------------------------------------
+    digest_enabled: bool = setting("zookeeper.digest.enabled", FLAG, True)
+    extended_types: bool = setting("zookeeper.extendedTypesEnabled", FLAG, False)
+    skip_acl: bool = setting("zookeeper.skipACL", YES_NO, False)
+    enforce_quota: bool = setting("zookeeper.enforceQuota", FLAG, False)
+    close_session_txn: bool = setting("zookeeper.closeSessionTxn.enabled", FLAG, True)
+    super_digest: str | None = setting("zookeeper.DigestAuthenticationProvider.superDigest", TEXT)
+    digest_algorithm: str = setting("zookeeper.DigestAuthenticationProvider.digestAlg", DIGEST, "sha1")
+    digest_auth: bool = setting("zookeeper.DigestAuthenticationProvider.enabled", FLAG, True)
+    x509_super_user: str | None = setting("zookeeper.X509AuthenticationProvider.superUser", TEXT)
+    enforce_auth: bool = setting("zookeeper.enforce.auth.enabled", FLAG, False)
+    enforce_auth_schemes: tuple[str, ...] = setting("zookeeper.enforce.auth.schemes", WORDS, ())
+    require_sasl: bool = setting("zookeeper.sessionRequireClientSASLAuth", FLAG, False)
+    allow_sasl_failed: bool = setting("zookeeper.allowSaslFailedClients", FLAG, False)
+    leader_serves: bool = setting("zookeeper.leaderServes", YES_NO, True)
+    election_bind_retry: int = setting("zookeeper.electionPortBindRetry", COUNT, 3)
+    read_only_mode: bool = setting("readonlymode.enabled", FLAG, False)
+    reconfig_enabled: bool = setting("reconfigEnabled", FLAG, False)
+    container_interval: int = setting("znode.container.checkIntervalMs", number(1), 60_000)
+    container_per_minute: int = setting("znode.container.maxPerMinute", number(1), 10_000)
+    container_never_used: int = setting("znode.container.maxNeverUsedIntervalMs", number(0, MOST_LONG), 0)
+
+    # -- interfaces for operators --------------------------------------------------------------------------------------
+    four_letter_words: tuple[str, ...] | None = setting("zookeeper.4lw.commands.whitelist", WORDS)
+    admin: bool = setting("zookeeper.admin.enableServer", FLAG, True)
+    admin_address: str = setting("zookeeper.admin.serverAddress", ADDRESS, "0.0.0.0")
+    admin_port: int = setting("zookeeper.admin.serverPort", PORT, 8080)
+    admin_https: bool = setting("zookeeper.admin.forceHttps", FLAG, False)
+    admin_port_unification: bool = setting("zookeeper.admin.portUnification", FLAG, False)  # HTTP and HTTPS
+    admin_client_auth: bool = setting("zookeeper.admin.needClientAuth", FLAG, False)
+    admin_url: str = setting("zookeeper.admin.commandURL", TEXT, "/commands")
+    admin_snapshot: bool = setting("zookeeper.admin.snapshot.enabled", FLAG, True)
+    admin_restore: bool = setting("zookeeper.admin.restore.enabled", FLAG, True)
+    admin_rate_interval: int = setting("zookeeper.admin.rateLimiterIntervalInMS", MILLISECONDS, 300_000)
+    audit: bool = setting("zookeeper.audit.enable", FLAG, False)
+    pause_monitor: bool = setting("jvm.pause.monitor", FLAG, False)
+    pause_interval: int = setting("jvm.pause.sleep.time.ms", number(1), 500)
+    pause_told: int = setting("jvm.pause.info-threshold.ms", number(0, MOST_LONG), 1000)
+    pause_warned: int = setting("jvm.pause.warn-threshold.ms", number(0, MOST_LONG), 10_000)
+    metrics_class: str = setting("metricsProvider.className", METRICS, DEFAULT_METRICS)
+    metrics_address: str = setting("metricsProvider.httpHost", ADDRESS, "0.0.0.0")
+    metrics_port: int = setting("metricsProvider.httpPort", PORT, 7000)
+    metrics_of_process: bool = setting("metricsProvider.exportJvmInfo", FLAG, True)
+
+    # -- TLS -----------------------------------------------------------------------------------------------------------
+    key_store: Path | None = setting("zookeeper.ssl.keyStore.location", FILE)
+    key_store_password: str = setting("zookeeper.ssl.keyStore.password", TEXT, "")
+    key_store_password_path: Path | None = setting("zookeeper.ssl.keyStore.passwordPath", FILE)
+    key_store_type: str | None = setting("zookeeper.ssl.keyStore.type", TEXT)
+    trust_store: Path | None = setting("zookeeper.ssl.trustStore.location", FILE)
+    trust_store_password: str = setting("zookeeper.ssl.trustStore.password", TEXT, "")
+    trust_store_password_path: Path | None = setting("zookeeper.ssl.trustStore.passwordPath", FILE)
+    trust_store_type: str | None = setting("zookeeper.ssl.trustStore.type", TEXT)
+    certificate_reload: bool = setting("zookeeper.client.certReload", FLAG, False)
+    port_unification: bool = setting("zookeeper.client.portUnification", FLAG, False)  # TLS on clientPort, too
+    client_auth: str = setting("zookeeper.ssl.clientAuth", CLIENT_AUTH, "need")
+    tls_protocols: tuple[str, ...] = setting("zookeeper.ssl.enabledProtocols", WORDS, ())
+    tls_protocol: str | None = setting("zookeeper.ssl.protocol", TEXT)
+    cipher_suites: tuple[str, ...] = setting("zookeeper.ssl.ciphersuites", WORDS, ())
+    check_crl: bool = setting("zookeeper.ssl.crl", FLAG, False)
+    check_ocsp: bool = setting("zookeeper.ssl.ocsp", FLAG, False)
+    context_supplier: str | None = setting("zookeeper.ssl.context.supplier.class", TEXT)
+    verify_clients: bool = setting("zookeeper.ssl.clientHostnameVerification", FLAG, False)
+    tls_provider: str = setting("zookeeper.ssl.authProvider", TEXT, "x509")
+
+    # -- TLS between the servers of an ensemble ------------------------------------------------------------------------
+    quorum_key_store: Path | None = setting("zookeeper.ssl.quorum.keyStore.location", FILE)
+    quorum_key_store_password: str = setting("zookeeper.ssl.quorum.keyStore.password", TEXT, "")
+    quorum_key_store_password_path: Path | None = setting("zookeeper.ssl.quorum.keyStore.passwordPath", FILE)
+    quorum_key_store_type: str | None = setting("zookeeper.ssl.quorum.keyStore.type", TEXT)
+    quorum_trust_store: Path | None = setting("zookeeper.ssl.quorum.trustStore.location", FILE)
+    quorum_trust_store_password: str = setting("zookeeper.ssl.quorum.trustStore.password", TEXT, "")
+    quorum_trust_store_password_path: Path | None = setting("zookeeper.ssl.quorum.trustStore.passwordPath", FILE)
+    quorum_trust_store_type: str | None = setting("zookeeper.ssl.quorum.trustStore.type", TEXT)
+    quorum_client_auth: str = setting("zookeeper.ssl.quorum.clientAuth", CLIENT_AUTH, "need")
+    quorum_tls_protocols: tuple[str, ...] = setting("zookeeper.ssl.quorum.enabledProtocols", WORDS, ())
+    quorum_tls_protocol: str | None = setting("zookeeper.ssl.quorum.protocol", TEXT)
+    quorum_cipher_suites: tuple[str, ...] = setting("zookeeper.ssl.quorum.ciphersuites", WORDS, ())
+    quorum_check_crl: bool = setting("zookeeper.ssl.quorum.crl", FLAG, False)
+    quorum_check_ocsp: bool = setting("zookeeper.ssl.quorum.ocsp", FLAG, False)
+    quorum_context_supplier: str | None = setting("zookeeper.ssl.quorum.context.supplier.class", TEXT)
+    quorum_verify_hosts: bool = setting("zookeeper.ssl.quorum.hostnameVerification", FLAG, True)
+    quorum_verify_callers: bool = setting("zookeeper.ssl.quorum.clientHostnameVerification", FLAG, True)
+    quorum_reverse_lookup: bool = setting("zookeeper.ssl.quorum.allowReverseDnsLookup", FLAG, True)
+
+    # -- SASL ----------------------------------------------------------------------------------------------------------
+    jaas_file: Path | None = setting("java.security.auth.login.config", LOGIN_FILE)
+    jaas_section: str = setting("zookeeper.sasl.serverconfig", TEXT, "Server")
+    sasl_super_password: str | None = setting("zookeeper.SASLAuthenticationProvider.superPassword", TEXT)
+    sasl_public_user: str | None = setting("zookeeper.letAnySaslUserDoX", TEXT)
+
+    @property
+    def timeouts(self) -> tuple[int, int]:
+        """The smallest and the largest session timeout that clients can get (ms)."""
+        least, most = self.min_session_timeout, self.max_session_timeout
+        return 2 * self.tick_time if least == -1 else least, 20 * self.tick_time if most == -1 else most
+
+    @property
+    def snapshot_dir(self) -> Path:
+        """The folder of the snapshots."""
+        return self.data_dir / "version-2"
+
+    @property
+    def log_dir(self) -> Path:
+        """The folder of the transaction logs."""
+        return (self.data_log_dir or self.data_dir) / "version-2"
+
+
+KINDS: dict[str, tuple[str, Kind]] = {of.metadata["key"]: (of.name, of.metadata["kind"]) for of in fields(Settings)}
+"""For each key the field that holds its value, and the kind that reads it."""
+
+DEFAULTS: dict[str, Any] = {of.name: of.default for of in fields(Settings)}
+READ_FROM_ZOO_CFG = frozenset(
+    key
+    for key in KINDS
+    if re.match(r"(data|client|secureClient|tick|min|max|reconfig|autopurge|jvm\.pause|metricsProvider)", key)
+)
+"""The keys that Apache's server reads from zoo.cfg itself. It treats all others as system properties."""

@@ -1,0 +1,273 @@
+"""The files of a server in an ensemble, in Apache's formats. They serve as the journal of a `net.host.Host`.
+
+    dataLogDir/version-2/log.HEX                proposed transactions
+    dataDir/version-2/snapshot.HEX              the tree, written by this server or received from a leader
+    dataDir/version-2/acceptedEpoch             the latest epoch that a leader has proposed
+    dataDir/version-2/currentEpoch              the epoch of the history on this disk
+    zoo.cfg, zoo.cfg.dynamic.HEX                the members of the ensemble, if reconfiguration is on
+
+A host commits batches of records in order, in a separate thread. It sends a message only when the records that the
+message depends on are durable. (Apache: FileTxnSnapLog.java, QuorumPeer.writeLongToFile.)
+"""
+
+from __future__ import annotations
+
+import os
+import zlib
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from itertools import takewhile
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.protocols.zab.messages import (
+    AcceptedEpoch,
+    CurrentEpoch,
+    Logged,
+    LoggedRun,
+    Snapshot,
+    Truncated,
+    Txn,
+    Zxid,
+)
+from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Proposed
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.replay import replay_all
+from consensus_lab.zookeeper.core.snapshot import SnapshotError
+from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
+from consensus_lab.zookeeper.core.txns import HEADER
+from consensus_lab.zookeeper.quorum.membership import Membership
+from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
+from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
+from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
+from consensus_lab.zookeeper.serve.errors import DamagedError, DiskError
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
+from consensus_lab.zookeeper.serve.storage.recovery import transactions
+from consensus_lab.zookeeper.serve.storage.snapshot_file import contents, looks_whole, restore
+from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile, truncate
+from consensus_lab.zookeeper.wire.jute import JuteError
+
+ACCEPTED, CURRENT = "acceptedEpoch", "currentEpoch"
+MOST_BASES = 10  # snapshots from which the log may be cut
+
+
+class QuorumFiles:
+    """Writes records. `written` is called after each fsync with the number of transactions, their bytes, and the ms."""
+
+    records: tuple[Any, ...] = ()
+    existed = True
+    cut = 0
+
+    def __init__(
+        self, folder: DataDir, log: LogFile, written: Callable[[int, int, float], None], config: ConfigFiles
+    ) -> None:
+        self._folder = folder
+        self._config = config
+        self._log = log
+        self._written = written
+        self._roll_next = False
+
+    def roll(self) -> None:
+        """Begin a new log file with the next record, because a snapshot of everything before it is being taken."""
+        self._roll_next = True
+
+    def commit(self, records: Sequence[Any]) -> None:
+        """Make these records durable, in order. Raises DiskError."""
+        bodies: list[bytes] = []
+        for record in records:
+            if type(record) is LoggedRun:
+                bodies += [txn.body for txn in record.txns]
+            elif type(record) is Logged:
+                bodies.append(record.txn.body)
+            else:
+                self._append(bodies)
+                bodies = []
+                self._keep(record)
+        self._append(bodies)
+
+    def close(self) -> None:
+        self._log.close()
+
+    def _append(self, bodies: list[bytes]) -> None:
+        if bodies:
+            if self._roll_next:
+                self._roll_next = False
+                self._log.roll()
+            size = self._log.append(bodies)
+            self._written(len(bodies), size, self._log.last_sync_ms)
+
+    def _keep(self, record: Any) -> None:
+        """Write a record that is not a transaction."""
+        try:
+            match record:
+                case AcceptedEpoch(epoch):
+                    write_number(self._folder.snapshot_dir / ACCEPTED, epoch)
+                case CurrentEpoch(epoch, _):
+                    write_number(self._folder.snapshot_dir / CURRENT, epoch)
+                case Truncated(zxid):
+                    self._cut(long_of(zxid))
+                case Snapshot(zxid, Received() as received):
+                    received.keep(self._folder.snapshot_named(long_of(zxid)))
+                    self._cut(long_of(zxid))
+                case Proposed(Membership() as membership):
+                    self._config.propose(membership)
+                case Activated(Membership() as membership):
+                    self._config.activate(membership)
+                case _:
+                    raise TypeError(f"no file is known for {record!r}")
+        except OSError as error:
+            raise DiskError(
+                f"{self._folder.snapshot_dir}: the disk refused {type(record).__name__}: {error}"
+            ) from error
+
+    def _cut(self, zxid: int) -> None:
+        """Delete everything after `zxid` from the logs, and then all later snapshots.
+
+        The newest file goes first. So if a crash interrupts this, the newest snapshot that is left can be loaded, with
+        the log that follows it. If snapshots went first, an older one might need transactions that no log has.
+        """
+        self._log.roll()
+        if self._folder.logs_after(zxid):
+            truncate(self._folder, zxid)
+        for file in self._folder.snapshots():
+            if file.zxid > zxid:
+                file.path.unlink()
+                sync_folder(self._folder.snapshot_dir)
+
+
+# -- epochs ------------------------------------------------------------------------------------------------------------
+
+
+def write_number(path: Path, number: int) -> None:
+    """Replace the number in a file atomically: after a crash the file has either the old or the new number."""
+    temporary = path.with_name(f"{path.name}.tmp")
+    with temporary.open("w") as file:
+        file.write(str(number))
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.rename(path)
+    sync_folder(path.parent)
+
+
+def read_epochs(folder: DataDir, last: int) -> tuple[int, int]:
+    """Return the accepted and the current epoch. Missing files count as the epoch of `last`. Raises DamagedError.
+
+    The current epoch may be older than `last`: a learner that is brought up to date writes the history first, and may
+    be killed before it writes the epoch. It then votes with the older epoch. (Apache's server does not start again.)
+    """
+    found = []
+    for name in (ACCEPTED, CURRENT):
+        path = folder.snapshot_dir / name
+        try:
+            found.append(int(path.read_text()) if path.exists() else last >> 32)
+        except OSError as error:
+            raise DamagedError(f"{path}: the epoch in it cannot be read: {error.strerror}") from error
+        except ValueError:
+            text = path.read_text(errors="replace").strip()
+            raise DamagedError(f"{path}: the epoch in it cannot be read: {cited(text)} is no number") from None
+    accepted, current = found
+    if last >> 32 > accepted:
+        raise DamagedError(f"{folder.snapshot_dir}: acceptedEpoch is {accepted}, older than the last zxid {last:#x}")
+    if accepted < current:
+        raise DamagedError(f"{folder.snapshot_dir}: acceptedEpoch is {accepted}, older than currentEpoch {current}")
+    return accepted, current
+
+
+# -- reading the disk --------------------------------------------------------------------------------------------------
+
+
+def last_logged(folder: DataDir, before: int, most: int, after: int = 0) -> tuple[Txn, ...]:
+    """Return the last transactions between two zxids, at most `most`, without gaps.
+
+    The log has a gap where this server received a snapshot instead of the transactions that it had missed. Transactions
+    before a gap are left out: the last of them may never have been committed. Raises DamagedError.
+
+    A received snapshot has a zxid that is in no log, and a new log begins after it. The same is true of the snapshot
+    with which a leader begins its epoch, if the leader has restarted just before. That only costs a learner more time.
+    """
+    found: deque[Txn] = deque(maxlen=most)
+    snapshots = [file.zxid for file in folder.snapshots()]
+    for log in folder.logs_after(after or max(0, before - most - 1)):
+        if found and any(long_of(found[-1].zxid) < snapshot < log.zxid for snapshot in snapshots):
+            found.clear()
+        try:
+            for entry in entries(log.path.read_bytes(), after):
+                if entry.zxid >= before:
+                    return tuple(found)
+                if found and entry.zxid not in (long_of(found[-1].zxid) + 1, entry.zxid >> 32 << 32 | 1):
+                    found.clear()
+                found.append(txn_of(entry.body))
+        except LogError as error:
+            raise DamagedError(f"{log.path}: at byte {error.offset}: {error}") from error
+    return tuple(found)
+
+
+def oldest_state(folder: DataDir) -> Zxid:
+    """Return the zxid of the oldest snapshot. The log cannot be truncated further back."""
+    whole = [file.zxid for file in folder.snapshots() if looks_whole(file.path)]
+    return zxid_of(whole[-1]) if whole else Zxid(1 << 31, 0)
+
+
+def unbroken_since(folder: DataDir) -> Zxid:
+    """Return the zxid of the oldest snapshot from which the log leads to the newest one. It cannot be cut further back.
+
+    A snapshot from a leader replaces transactions that this server has missed, so its zxid is in no log. This finds it
+    again after a restart, also if Apache's server has received it. The snapshot with which a leader begins its epoch
+    looks the same, which only costs time: a server that must cut its log before that asks for a snapshot. So does the
+    last of the snapshots that are looked at: each costs the reading of a log, while the server cannot vote.
+    """
+    since = Zxid(1 << 31, 0)
+    for file in folder.snapshots()[:MOST_BASES]:
+        if looks_whole(file.path):
+            since = zxid_of(file.zxid)
+            if not is_logged(folder, file.zxid):
+                break
+    return since
+
+
+def refuse_gap(folder: DataDir, used: Path | None) -> None:
+    """Check that the log leads from the snapshot that was read to all later ones. Raises DamagedError.
+
+    A server that cannot read its newest snapshot starts from an older one. But if a leader has sent the newest, no log
+    has what it contained.
+    """
+    later = takewhile(lambda file: file.path != used, folder.snapshots())
+    for file in later:
+        if looks_whole(file.path) and not is_logged(folder, file.zxid):
+            raise DamagedError(
+                f"{file.path} cannot be read, and the log does not contain all of it; if the other servers are well, "
+                f"empty {folder.snapshot_dir} and {folder.log_dir}: this server then gets everything from its leader"
+            )
+
+
+def is_logged(folder: DataDir, zxid: int) -> bool:
+    """Return whether a log has this transaction."""
+    for log in folder.logs_after(zxid)[:1]:
+        with suppress(LogError):
+            found = next(entries(log.path.read_bytes(), zxid - 1), None)
+            return found is not None and found.zxid == zxid
+    return False
+
+
+def txn_of(record: bytes) -> Txn:
+    """Return a logged transaction as ZAB's type."""
+    session, cxid, zxid, _, _ = HEADER.unpack_from(record)
+    return Txn(zxid_of(zxid), session, cxid, record)
+
+
+def load_as_of(folder: DataDir, zxid: int, tree: DataTree) -> Database:
+    """Load the state as of `zxid`, from the newest snapshot up to it and the log. Raises DamagedError."""
+    for file in folder.snapshots():
+        if file.zxid <= zxid and looks_whole(file.path):
+            try:
+                database = restore(contents(file.path), file.zxid, tree)
+                bodies = (entry.body for _, entry in transactions(folder, file.zxid) if entry.zxid <= zxid)
+                replay_all(database, bodies)
+            except (SnapshotError, JuteError, OSError, EOFError, zlib.error) as error:
+                raise DamagedError(f"{file.path} and the log after it cannot be read again: {error}") from error
+            tree.last_processed_zxid = zxid
+            return database
+    raise DamagedError(f"{folder.snapshot_dir}: there is no snapshot from {zxid:#x} or earlier")

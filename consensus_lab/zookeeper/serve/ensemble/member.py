@@ -1,0 +1,334 @@
+"""A server of an ensemble: a `Standalone` server whose log is replicated.
+
+clients ── ports ── service ── LeadingServer or LearningServer        `client_service`: a new one for each role
+                                      │
+                               Host(QuorumPeer)                       the rules of the election and of ZAB
+                                 │           │
+                             QuorumBus   QuorumFiles                  sockets and files in Apache's formats
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import logging
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from math import ceil
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.kernel import Address
+from consensus_lab.net.errors import NetError
+from consensus_lab.net.events import Report, silent
+from consensus_lab.protocols.election.messages import address_of
+from consensus_lab.protocols.zab.learner import CONNECT_WITHIN
+from consensus_lab.protocols.zab.learner_handler import Stage
+from consensus_lab.protocols.zab.messages import Snapshot, State
+from consensus_lab.protocols.zab.server import Settings as ZabSettings
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Settings
+from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
+from consensus_lab.zookeeper.quorum.learning_server import LearningServer
+from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
+from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
+from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
+from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
+from consensus_lab.zookeeper.serve.ensemble.client_service import LiveClientService
+from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
+from consensus_lab.zookeeper.serve.ensemble.files import (
+    QuorumFiles,
+    last_logged,
+    read_epochs,
+    refuse_gap,
+    unbroken_since,
+)
+from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
+from consensus_lab.zookeeper.serve.ensemble.known import Known
+from consensus_lab.zookeeper.serve.ensemble.links import Links
+from consensus_lab.zookeeper.serve.ensemble.listening import Listening
+from consensus_lab.zookeeper.serve.ensemble.live_history import FROM_DISK, LiveHistory, LiveReplica, discard
+from consensus_lab.zookeeper.serve.ensemble.measures import Measures
+from consensus_lab.zookeeper.serve.ensemble.own_addresses import OwnAddresses
+from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
+from consensus_lab.zookeeper.serve.errors import BrokenError, ServeError
+from consensus_lab.zookeeper.serve.monitoring.observation import WAITS
+from consensus_lab.zookeeper.serve.recordings.recording import Recorder
+from consensus_lab.zookeeper.serve.security.audit_log import audit_log
+from consensus_lab.zookeeper.serve.security.jaas import read_sections
+from consensus_lab.zookeeper.serve.service import now
+from consensus_lab.zookeeper.serve.standalone import Log, Standalone
+from consensus_lab.zookeeper.serve.storage.recovery import Recovered
+from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.wire.paths import CONFIG
+from consensus_lab.zookeeper.wire.records import ConnectRequest
+
+LOG = logging.getLogger("consensus_lab.serve")
+COMMIT_LOG_COUNT = 500  # transactions in memory for learners
+LONGEST_PACKET = 64 * 1024 * 1024  # bytes: a transaction that closes a session names all its ephemeral nodes
+
+
+class Member(Standalone):
+    """One server of an ensemble."""
+
+    def __init__(self, config: Config, peer: type[QuorumPeer] = QuorumPeer, recording: Path | None = None) -> None:
+        super().__init__(config)
+        assert config.ensemble is not None
+        self.ensemble = config.ensemble
+        self.mode = "looking"
+        self.server_id = self.ensemble.sid
+        self.known = Known(self.ensemble.membership)
+        self.facts: Measures = Measures(self)
+        self._peer_class = peer
+        self._recording = recording
+
+    # -- starting ------------------------------------------------------------------------------------------------------
+
+    def _read_users(self) -> Mapping[str, str] | None:
+        """Return None if the jaas file has sections for other servers only, and none for clients."""
+        jaas, section = self.settings.jaas_file, self.settings.jaas_section
+        if jaas and self.ensemble.protection.sasl and section not in read_sections(jaas):
+            return None
+        return super()._read_users()
+
+    def _make_log(self, log: LogFile) -> Log:
+        self._client_service = LiveClientService(self, lambda message: self.host.deliver(self.host.me, message))
+        assert self.config.path is not None
+        self._files = QuorumFiles(self.folder, log, self._tell_written, ConfigFiles(self.config.path, self.server_id))
+        return EnsembleLog(self._client_service, self._files)
+
+    def _new_core(self, admit: Callable[[ConnectRequest], bool]) -> Server:
+        """Return the core that the four-letter words and the admin server use until there is a leader.
+
+        Clients are not served yet.
+        """
+        return self.learning_server(self.database, admit)
+
+    async def _start_processors(self, recovered: Recovered) -> None:
+        last = self.database.tree.last_processed_zxid
+        refuse_gap(self.folder, recovered.snapshot)
+        accepted, current = read_epochs(self.folder, last)
+        recent = last_logged(self.folder, last + 1, COMMIT_LOG_COUNT + 1)
+        recent = recent if recent and long_of(recent[-1].zxid) == last else ()
+        ensemble = self.ensemble
+        replica = LiveReplica(self, self.database, self._client_service)
+        base = Snapshot(unbroken_since(self.folder), None)
+        history = LiveHistory(replica, base, recent, zxid_of(last), COMMIT_LOG_COUNT)
+        self.process = process = self._peer_class(
+            ensemble.sid,
+            ensemble.membership.quorum,
+            ensemble.membership.weightless,
+            settings=self._limits(),
+            history=history,
+            current_epoch=current,
+            accepted_epoch=accepted,
+            read_only_after=max(self.settings.tick_time / 1000, 2) if self.settings.read_only_mode else 0,
+            takes_observers=ensemble.observer_port > 0,
+        )
+        if self.settings.reconfig_enabled:
+            process.use(ensemble.membership, ensemble.proposed)
+            self.known.process = process
+        self.facts.begin(process)
+        self.bus = bus = QuorumBus(
+            ensemble.sid,
+            self.known,
+            LONGEST_PACKET,
+            lambda: process.state is State.LEADING,
+            self._make_room,
+            Listening.at(ensemble.me.places, self.settings.election_bind_retry, everywhere=ensemble.listen_everywhere),
+            Links(self.config, ensemble.protection),
+            observer_port=ensemble.observer_port,
+            follows=lambda: process.state is State.FOLLOWING and process.history.serving,
+            synchronised=self.facts.synchronised,
+            history=history,
+            patience=ensemble.init_limit * self.settings.tick_time / 1000,
+        )
+        self.host: QuorumHost = QuorumHost(bus.me, process, bus, self._files, self._report())
+        addresses = OwnAddresses(self)
+        self.host.after_step = (self.facts.look, addresses.look)
+        self._endings.push_async_callback(addresses.stop)
+        self._loop = asyncio.get_running_loop()
+        self._running = asyncio.create_task(self._run())
+        self._endings.push_async_callback(self._end_membership)
+        LOG.info("ensemble: server %d of %d, epoch %d", ensemble.sid, len(ensemble.membership.members), current)
+
+    def _report(self) -> Report:
+        """Return the function that records the process's events with --trace. Without it they are not reported."""
+        if self._recording is None:
+            return silent
+        members = self.ensemble.membership
+        others = [address_of(sid) for sid in sorted(members.members) if sid not in members.voters]
+        voters = [address_of(sid) for sid in members.voters]
+        return Recorder(self._recording, address_of(self.ensemble.sid), self.process, voters, others)
+
+    def _limits(self) -> ZabSettings:
+        """Return the time limits for other servers."""
+        ensemble, tick = self.ensemble, self.settings.tick_time / 1000
+        return ZabSettings(
+            tick,
+            ensemble.init_limit,
+            ensemble.sync_limit,
+            COMMIT_LOG_COUNT,
+            FROM_DISK,
+            connect_tries=ceil((ensemble.connect_limit or ensemble.init_limit) * tick / CONNECT_WITHIN),
+        )
+
+    def _serve(self) -> None:
+        """Only log a message: clients are served as soon as there is a leader."""
+        LOG.info("looking for a leader")
+
+    async def _run(self) -> None:
+        """Run the process until it stops, and report its failure."""
+        try:
+            await self.host.run()
+        except NetError as error:
+            self.fail(BrokenError(str(error)))
+        except ServeError as error:
+            self.fail(error)
+
+    async def _end_membership(self) -> None:
+        """Stop the process. Its connections are closed, so that the others elect a new leader at once if needed."""
+        self.process.history.stop_serving()
+        self.process.history.stop_reading()
+        if self.bus.is_open:
+            self.host.stop()
+        else:
+            self._running.cancel()  # it has hardly begun, or still waits for a port
+        await asyncio.wait([self._running])
+
+    def _make_room(self) -> Received:
+        return Received(self.folder, self._new_tree(), LONGEST_PACKET)
+
+    # -- roles ---------------------------------------------------------------------------------------------------------
+
+    def own_settings(self) -> Settings:
+        """Return the settings of the service for a member of an ensemble."""
+        return replace(
+            core_settings(self.config),
+            server_id=self.ensemble.sid,
+            local_sessions=self.ensemble.local_sessions,
+            local_sessions_upgrading=self.ensemble.local_sessions_upgrading,
+        )
+
+    def leading_server(self, database: Database, epoch: int) -> LeadingServer:
+        """Return the server for the clients of a leader."""
+        audit = audit_log() if self.settings.audit else None
+        changes = Reconfigurator(lambda: self.known.active, self._synced, self.known.latest, self.ensemble.may_be_one)
+        return LeadingServer(database, self.own_settings(), now(), epoch, self.service.admits, audit, changes)
+
+    def _synced(self) -> set[Address]:
+        """Return this leader and the followers that have its whole history."""
+        learners = self.process.handlers.items()
+        return {self.host.me, *(a for a, each in learners if each.participant and each.stage is Stage.SYNCED)}
+
+    def learning_server(
+        self, database: Database, admit: Callable[[ConnectRequest], bool] | None = None
+    ) -> LearningServer:
+        """Return the server for the clients of a follower or an observer."""
+        return LearningServer(database, self.own_settings(), now(), admit or self.service.admits)
+
+    def read_only_server(self, database: Database) -> ReadOnlyServer:
+        """Return the server for clients while there is no quorum."""
+        return ReadOnlyServer(database, self.own_settings(), now(), self.service.admits)
+
+    def begin(self, database: Database, core: Server) -> None:
+        """Serve clients with this core."""
+        self.end()
+        self.mode = self._client_service.role
+        if database is not self.database:
+            gc.freeze()  # as after the start: the collector need not scan the new tree
+            self._discarding = asyncio.create_task(discard(self.database.tree))
+            self.database = database
+        active = self.known.active
+        database.tree.set_data(CONFIG, str(active).encode(), -1, active.version, now().wall)
+        self.service.core = core
+        self.observation.watch(core)
+        self.observation.waits = (*WAITS, "quorum_ack_latency") if self.mode == "leader" else WAITS
+        self.service.start(admitting=self.mode != "leader" or self.settings.leader_serves)
+        if not self.read_only:
+            self._snapshots.begin(database, self._last_before_epoch())
+
+    def _last_before_epoch(self) -> int | None:
+        """Return the zxid of the last transaction if this server has just begun to lead an epoch, and None otherwise.
+
+        The beginning of the epoch is no transaction. If the snapshot had its zxid, the log would not lead to it after a
+        restart, and this server would send every follower its whole tree.
+        """
+        history = self.process.history
+        begins = self.mode == "leader" and history.next_pending is None
+        return long_of(history.last_logged) if begins else None
+
+    def end(self) -> None:
+        """Stop serving, and disconnect all clients. They reconnect, perhaps to another server."""
+        self.mode = "looking"
+        self.service.abandon()
+        self.observation.abandon()
+        for port in self.ports:
+            port.hang_up()
+
+    def answered(self, count: int) -> None:
+        """Send the answers to `count` requests of this learner's clients: they have come back from the leader."""
+        if count:
+            self.service.answered(count)
+            self.observation.durable(count)
+
+    async def restore(self, snapshot: bytes) -> int:
+        """Refuse: this server's data would then differ from the others'. Raises ServeError."""
+        raise ServeError(
+            "the other servers of the ensemble would keep their data; to restore all, stop them, leave only this "
+            "snapshot in the data folders of each, with the name that it was written with (snapshot. and its last "
+            "zxid in hexadecimal), and start them again"
+        )
+
+    def register_gauges(self) -> None:
+        """Add the gauges of an ensemble, with Apache's names (Leader.java, LeaderZooKeeperServer.java)."""
+        super().register_gauges()
+        self.facts.register()
+
+    @property
+    def membership(self) -> str:
+        return f"membership: \n{self.known.active}"
+
+    def configuration_of_ensemble(self) -> Iterable[tuple[str, object]]:
+        """Yield the settings in the format of Apache's servers (QuorumPeer, ZooKeeperServer.dumpConf)."""
+        ensemble, me = self.ensemble, self.known.active.members.get(self.server_id, self.ensemble.me)
+        place = me.places[0]
+        yield from (("initLimit", ensemble.init_limit), ("syncLimit", ensemble.sync_limit), ("electionAlg", 3))
+        yield from (("electionPort", place.election_port), ("quorumPort", place.quorum_port))
+        yield "peerType", int(me.observer)
+
+    # -- the log -------------------------------------------------------------------------------------------------------
+
+    def _submit(self, records: list[Any]) -> None:
+        self.observation.submitted(len(records))
+        self._commit.submit(records)
+
+    def _tell_written(self, count: int, size: int, took: float) -> None:
+        """Report an fsync to the event loop. This runs in the journal's thread."""
+        self._loop.call_soon_threadsafe(self._written, count, size, took)
+
+    def _written(self, count: int, size: int, took: float) -> None:
+        self.facts.logged(count)
+        self.observation.fsynced(count, took)
+        if took > self.settings.fsync_warning:
+            self.slow_syncs += 1
+            LOG.warning("fsync-ing the write ahead log took %d ms, for which every write waits", took)
+        if self._rule.is_due(count, size) and self._client_service.role:
+            self._rule.begin()
+            self._commit.roll()
+            self._snapshots.begin(self.database)
+
+
+class EnsembleLog:
+    """The log of the service. A write is answered when a quorum has it, not when it is on this disk."""
+
+    def __init__(self, client_service: LiveClientService, files: QuorumFiles) -> None:
+        self.submit = client_service.submit
+        self.roll = files.roll
+
+    def stop(self) -> None:
+        """Do nothing: the host has stopped already."""

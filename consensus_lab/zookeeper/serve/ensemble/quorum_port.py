@@ -1,0 +1,333 @@
+"""One connection on the quorum port, for both ends: it carries packets between a learner and its leader.
+
+Packets that arrive together become as few messages as possible, and all messages of one turn leave in one write. While
+a leader sends a tree, later packets wait in order until the whole tree has been sent.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import aclosing
+from typing import TYPE_CHECKING, Any, cast
+
+from consensus_lab.kernel import Address
+from consensus_lab.protocols.election.messages import address_of
+from consensus_lab.protocols.zab.messages import (
+    ACK,
+    ACKEPOCH,
+    COMMIT,
+    DIFF,
+    FOLLOWERINFO,
+    INFORM,
+    LEADERINFO,
+    NEWLEADER,
+    OBSERVERINFO,
+    PING,
+    PROPOSAL,
+    REQUEST,
+    REVALIDATE,
+    SNAP,
+    SYNC,
+    TRUNC,
+    UPTODATE,
+    Connect,
+    Connected,
+    Txn,
+)
+from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
+from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
+from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.messages import Requests, StillComing
+from consensus_lab.zookeeper.quorum.observer_master import OfObserver
+from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
+from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable, read_ahead
+from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
+
+LOG = logging.getLogger("consensus_lab.serve")
+MOST_UNSENT = 4 * 1024 * 1024  # maximum bytes of a tree in the send buffer
+AT_ONCE = 500  # transactions that a learner lacks and that are written in one turn of the event loop
+MOST_READ = 32 * 1024  # bytes that a learner processes in one turn, while it is brought up to date
+MOST_EARLY = 4096  # bytes from a learner before this server leads: it only says who it is
+TELL_EVERY = 1.0  # seconds between reports to the process, while a learner is brought up to date
+LAST_EPOCH = (1 << 31) - 1  # it fits into a zxid, and no epoch can come after it
+
+OF_LEARNERS = frozenset({ACKEPOCH, ACK, Acks, REQUEST, Requests, PING, REVALIDATE})
+"""What a learner sends after it has said who it is."""
+
+OF_LEADERS = frozenset({
+    LEADERINFO, DIFF, TRUNC, SNAP, Missed, Proposed, NEWLEADER, UPTODATE, PROPOSAL, Proposals, COMMIT, Commits, INFORM,
+    Informs, COMMITANDACTIVATE, INFORMANDACTIVATE, PING, REVALIDATE, SYNC,
+})  # fmt: skip
+
+
+async def in_pieces(txns: Sequence[Txn]) -> AsyncGenerator[bytes]:
+    """Yield the packets of committed transactions. The event loop turns between the pieces."""
+    for start in range(0, len(txns), AT_ONCE):
+        yield encode_packet(Missed(tuple(txns[start : start + AT_ONCE])))
+        await asyncio.sleep(0)
+
+
+class Connection(asyncio.Protocol):
+    """A connection between two servers.
+
+    A learner that connects passes its `leader`, and the `number` of the attempt. `of_observer` is True for connections
+    to the port where followers accept observers.
+    """
+
+    def __init__(
+        self, bus: QuorumBus, leader: Address | None = None, number: int = 0, *, of_observer: bool = False
+    ) -> None:
+        self.peer = leader
+        self.learns = leader is not None
+        self.number = number
+        self.transport: asyncio.Transport | None = None
+        self.since = time.time()
+        self.is_accepted = self.learns  # whether the process sends on this connection, and not on an earlier one
+        self._is_up_to_date = False  # whether this learner has been brought up to date
+        self._unread = b""  # data for the next turn of the event loop
+        self._has_begun = False  # whether the other server has sent its first packet
+        self._bus = bus
+        self._of_observer = of_observer
+        self._reader = PacketReader(bus.longest)
+        self._early = b""  # data that arrived before this server knew that it leads
+        self._out: list[bytes] = []
+        self._received: Received | None = None
+        self._snap: SNAP | None = None
+        self._told = 0.0  # the time of the last report
+        self._given = 0  # bytes that were given to the transport
+        self._sending: asyncio.Task[None] | None = None
+        self._reading: asyncio.Task[None] | None = None
+        self._writable = asyncio.Event()
+        self._writable.set()
+        self._stalling: asyncio.TimerHandle | None = None
+
+    # -- called by asyncio ---------------------------------------------------------------------------------------------
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        self._told = asyncio.get_running_loop().time()
+        self._bus.opened(self)
+        if self.peer is not None:
+            self._bus.adopt(self.peer, self)
+            self._bus.deliver(self.peer, Connected(self.number))
+
+    def data_received(self, data: bytes) -> None:
+        if self.transport is None or self.transport.is_closing():
+            return  # TLS may still deliver what arrived before
+        if self.learns and not self._is_up_to_date and len(data) > MOST_READ:
+            self.transport.pause_reading()
+            self._unread = data[MOST_READ:]
+            asyncio.get_running_loop().call_soon(self._read_on)
+            data = data[:MOST_READ]
+        self._take_in(data)
+
+    def _read_on(self) -> None:
+        """Process the rest of the data in the next turn: a leader may send 20,000 transactions at once."""
+        unread, self._unread = self._unread, b""
+        if self.transport is not None and not self.transport.is_closing():
+            self.transport.resume_reading()
+            self.data_received(unread)
+
+    def _take_in(self, data: bytes) -> None:
+        if self._of_observer and self.peer is None and not self._bus.follows():
+            self.hang_up()  # the observer can try another follower
+            return
+        if self.peer is None and not self._of_observer and not self._bus.leads():
+            self._early += data  # if refused, the learner would start another election
+            if len(self._early) > MOST_EARLY:
+                self.hang_up()
+            return
+        if self.learns and not self._is_up_to_date:
+            self._tell_of_more()
+        try:
+            while data:
+                data = self._take(data)
+        except PeerError as error:
+            host, port = ((self.transport and self.transport.get_extra_info("peername")) or ("", 0))[:2]
+            LOG.warning("quorum: closing the connection to %s: %s", self.peer or f"{host}:{port}", error)
+            self.hang_up()
+        except OSError as error:
+            self._bus.failed(error)
+
+    def stop_waiting(self) -> None:
+        """Close this connection if a learner has introduced itself at the moment at which this server lost its role."""
+        if self.peer is not None and not self.is_accepted and not (self._of_observer and self._bus.follows()):
+            self.hang_up()
+
+    def go_on(self) -> None:
+        """Process the data that arrived before this server knew that it leads."""
+        early, self._early = self._early, b""
+        if early:
+            self.data_received(early)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        for task in self._sending, self._reading:
+            if task is not None:
+                task.cancel()
+        self._sending = self._reading = None  # a cancelled task refers to the tree that it was to send
+        if self._received is not None:
+            self._received.drop()
+        self.resume_writing()
+        self._bus.lost(self)
+
+    def pause_writing(self) -> None:
+        """Wait until the other server has read most of what waits for it."""
+        self._writable.clear()
+        self._expect_reading()
+
+    def resume_writing(self) -> None:
+        self._writable.set()
+        if self._stalling is not None:
+            self._stalling.cancel()
+
+    def _expect_reading(self) -> None:
+        """Close the connection if the other server reads nothing for a while.
+
+        If it was stopped or cut off, its kernel may keep the connection open, and all that it is sent would fill the
+        memory. A slow one may always have something left to read, and stays.
+        """
+        self._stalling = asyncio.get_running_loop().call_later(
+            self._bus.patience, self._look_for_progress, self._sent()
+        )
+
+    def _look_for_progress(self, before: int) -> None:
+        if self._sent() > before:
+            self._expect_reading()
+        elif self.transport is not None:
+            self.transport.abort()
+
+    def _sent(self) -> int:
+        """Return the number of bytes that have left this server."""
+        assert self.transport is not None
+        return self._given - self.transport.get_write_buffer_size()
+
+    # -- receiving -----------------------------------------------------------------------------------------------------
+
+    def _take(self, data: bytes) -> bytes:
+        """Process packets, or a piece of a tree. Return the rest where the other kind of data begins."""
+        if self._received is not None:
+            return self._take_tree(data, self._received)
+        for word in self._reader.feed(data):
+            if self.peer is None:
+                self.peer = self._introduced(word)
+                self.number = self._bus.next_number()
+                self._bus.adopt(self.peer, self)
+                self.tell(Connect(self.number))
+            elif self.learns and not self._has_begun and type(word) is not LEADERINFO:
+                raise PeerError(f"it begins with {type(word).__name__}, and must name its epoch first")
+            elif type(word) not in (OF_LEADERS if self.learns else OF_LEARNERS):
+                role = "leader" if self.learns else "learner"
+                raise PeerError(f"it sends {type(word).__name__}, which is unexpected from a {role}")
+            self._has_begun = True
+            self._is_up_to_date |= type(word) is UPTODATE
+            if type(word) is SNAP:
+                self._snap, self._received = word, self._bus.receive_snapshot()
+            else:
+                self.tell(word)
+        rest = self._reader.rest if self._reader.in_snapshot else b""
+        if self._reader.in_snapshot:
+            self._reader.go_on(b"")
+        return rest
+
+    def tell(self, word: Any) -> None:
+        """Pass a message from the other server to the process."""
+        assert self.peer is not None
+        history = self._bus.history
+        if type(word) is ACKEPOCH and not self._of_observer and history is not None and history.needs_files(word.zxid):
+            self._reading = asyncio.create_task(self._tell_when_read(word, history))
+        else:
+            self._bus.deliver(self.peer, OfObserver(word) if self._of_observer else word)
+
+    async def _tell_when_read(self, ack: ACKEPOCH, history: Readable) -> None:
+        """Read what a learner lacks from the files, then deliver its ACKEPOCH. The learner waits for the answer."""
+        assert self.peer is not None
+        async with read_ahead(history, ack.zxid):
+            if self._bus.is_current(self):
+                self._bus.deliver(self.peer, ack)
+                await asyncio.sleep(0)  # the process handles the message before this task goes on
+
+    def _introduced(self, word: Any) -> Address:
+        """Return the address of the calling server. Raises PeerError if the first packet does not name it."""
+        if not isinstance(word, FOLLOWERINFO | OBSERVERINFO):
+            raise PeerError(f"it begins with {type(word).__name__}, and must say who it is first")
+        if word.sid < 0 or address_of(word.sid) == self._bus.me:
+            raise PeerError(f"it says that it is server {word.sid}")
+        if not 0 <= word.zxid.epoch < LAST_EPOCH:
+            raise PeerError(f"it says that it has accepted epoch {word.zxid.epoch}")
+        return address_of(word.sid)
+
+    def _take_tree(self, data: bytes, received: Received) -> bytes:
+        rest = received.feed(data)
+        assert self.peer is not None
+        assert self._snap is not None
+        if rest is not None:
+            self._bus.deliver(self.peer, SNAP(self._snap.zxid, received))
+            self._received = None
+            return rest
+        return b""
+
+    def _tell_of_more(self) -> None:
+        """Tell the process from time to time that its leader is not silent: a long history may take minutes."""
+        now = asyncio.get_running_loop().time()
+        if now - self._told > TELL_EVERY:
+            self._told = now
+            self._bus.deliver(self._bus.me, StillComing())
+
+    # -- sending -------------------------------------------------------------------------------------------------------
+
+    def say(self, word: Any, encode: Callable[[Any], bytes] = encode_packet) -> None:
+        """Add a message to the output. It is sent after all earlier ones."""
+        if type(word) is Missed and self._sending is None:
+            self._begin_to_send(in_pieces(word.txns))
+            return
+        self._out.append(encode(word))
+        if type(word) is SNAP:
+            self._begin_to_send(word.state.pieces(), SIGNATURE)
+
+    def _begin_to_send(self, pieces: AsyncGenerator[bytes], end: bytes = b"") -> None:
+        """Send a tree or a long history in pieces, so that clients are served between them."""
+        self.write()
+        self._sending = asyncio.create_task(self._send_pieces(pieces, end))
+
+    def write(self) -> None:
+        """Send the output, unless a tree or a history is still being sent."""
+        if self._out and self._sending is None and self.transport is not None:
+            out, self._out = self._out, []
+            if not self.transport.is_closing():
+                self._give(b"".join(out))
+
+    def _give(self, data: bytes) -> None:
+        assert self.transport is not None
+        self._given += len(data)
+        self.transport.write(data)
+
+    async def _send_pieces(self, pieces: AsyncGenerator[bytes], end: bytes) -> None:
+        assert self.transport is not None
+        self.transport.set_write_buffer_limits(MOST_UNSENT)
+        try:
+            async with aclosing(pieces):  # the child that writes a tree ends with this task
+                async for piece in pieces:
+                    await self._writable.wait()
+                    if self.transport.is_closing():
+                        return
+                    self._give(piece)
+        except OSError as error:
+            LOG.warning("quorum: the tree for %s could not be written: %s", self.peer, error)
+            self.hang_up()
+            return
+        self._give(end)
+        self._sending = None
+        self.write()
+
+    def hang_up(self) -> None:
+        """Send the output, then close the connection."""
+        self.write()
+        if self.transport is not None:
+            self.transport.close()

@@ -1,0 +1,58 @@
+"""The errors of a server. The type says where the cause lies; the text is a message for the operator.
+
+ServeError
+├── DataDirError      configuration: a folder is missing, not writable, or holds the wrong kind of file
+├── DamagedError      disk: durable data cannot be read; a server that went on would lose it
+├── DiskError         disk: a write or an fsync failed, so the server acknowledges nothing more
+├── ListenError       configuration: a port is in use
+├── StoreError        configuration: a TLS store or a jaas file cannot be used
+├── MissingError      installation: a feature needs a package that is not installed
+└── BrokenError       a bug in this server: a rule raised, so the state in memory may be wrong
+"""
+
+from __future__ import annotations
+
+import os
+
+
+class ServeError(Exception):
+    """The base class of all errors in `consensus_lab.zookeeper.serve`."""
+
+
+class DataDirError(ServeError):
+    """A folder of the data directory cannot be used."""
+
+
+class DamagedError(ServeError):
+    """A log is damaged, or all snapshots are."""
+
+
+class DiskError(ServeError):
+    """A write or an fsync failed. It is unknown how much of it is on the disk, so the server does not try again."""
+
+
+class ListenError(ServeError):
+    """Listening on a port failed. `key` is the port's name in zoo.cfg, also if the default was used."""
+
+    def __init__(self, key: str, address: str | None, port: int, error: OSError) -> None:
+        reason = os.strerror(error.errno) if error.errno and error.errno > 0 else error.strerror or error
+        super().__init__(f"{key}: cannot listen on port {port} of {address or 'every address'}: {reason}")
+
+
+class StoreError(ServeError):
+    """A certificate store or a file of users cannot be used."""
+
+
+class KerberosError(StoreError):
+    """A section of a jaas file has no module that this server supports."""
+
+
+class MissingError(ServeError):
+    """A package is not installed. `extra` is the extra that installs it."""
+
+    def __init__(self, what: str, package: str, extra: str) -> None:
+        super().__init__(f"{what} needs the package {package}: pip install 'consensus-lab[{extra}]'")
+
+
+class BrokenError(ServeError):
+    """A bug in this server. The server stops, because a change may be only half done."""

@@ -1,0 +1,93 @@
+"""Runs a server as a process in the foreground until SIGTERM or Ctrl-C, on the fastest event loop available."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import logging
+import os
+import resource
+import signal
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from consensus_lab.net.interpreter import tune_interpreter
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.ensemble.member import Member
+from consensus_lab.zookeeper.serve.standalone import Standalone
+
+STANDARD_ERROR = 2  # the highest of the standard file descriptors
+MOST_FILES = 1 << 20  # open at a time; with a far higher limit, a child that closes them one by one would take minutes
+
+
+async def serve(
+    config: Config,
+    *,
+    until: Callable[[asyncio.Event], None] = lambda ended: None,
+    peer: type[QuorumPeer] = QuorumPeer,
+    recording: Path | None = None,
+) -> None:
+    """Serve until the event that `until` receives is set, or until the server has to stop. Raises ServeError.
+
+    `peer` is the class with the rules for election and broadcast, for a member of an ensemble.
+    `recording` is the file for what such a member hears.
+    """
+    server = Standalone(config) if config.ensemble is None else Member(config, peer, recording)
+    until(server.ended)
+    try:
+        await server.start()
+        gc.freeze()  # most of the loaded tree stays for ever: the collector need not scan it again
+        await server.ended.wait()
+    finally:
+        await server.stop()
+    if server.failure is not None:
+        raise server.failure
+
+
+def on_signals(ended: asyncio.Event) -> None:
+    """Let SIGTERM and Ctrl-C shut the server down cleanly."""
+    loop = asyncio.get_running_loop()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(number, ended.set)
+
+
+def run(config: Config, peer: type[QuorumPeer] = QuorumPeer, recording: Path | None = None) -> None:
+    """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed."""
+    fill_standard_files()
+    tune_interpreter()
+    allow_many_files()
+    logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
+    with asyncio.Runner(loop_factory=loop_factory()) as runner:
+        runner.run(serve(config, until=on_signals, peer=peer, recording=recording))
+
+
+def fill_standard_files() -> None:
+    """Open any standard file that is missing, as a daemon may be started without them.
+
+    Otherwise a socket would get its number, and uvloop aborts when it closes such a socket.
+    """
+    while (opened := os.open(os.devnull, os.O_RDWR)) <= STANDARD_ERROR:
+        pass
+    os.close(opened)
+
+
+def allow_many_files() -> None:
+    """Raise the limit of open files as far as allowed, as a JVM does.
+
+    Each client needs an open file, and a process starts with a limit of 1,024.
+    """
+    few, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = MOST_FILES if most == resource.RLIM_INFINITY else min(most, MOST_FILES)
+    if 0 <= few < wanted:  # a negative number means no limit
+        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, most))
+
+
+def loop_factory() -> Callable[[], asyncio.AbstractEventLoop]:
+    """Return uvloop's event loop if it is installed, else asyncio's."""
+    try:
+        import uvloop
+    except ImportError:
+        return asyncio.new_event_loop
+    return uvloop.new_event_loop

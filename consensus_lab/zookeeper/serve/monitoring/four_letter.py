@@ -1,0 +1,280 @@
+"""The four-letter words: short commands that an operator sends to the client port.
+
+The answers are Apache's, line by line.
+
+(Apache: server/command/*.java, ServerStats.java, ServerCnxn.java.)
+"""
+
+from __future__ import annotations
+
+import struct
+import time
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING
+
+from consensus_lab.zookeeper.core.connection import REFUSED
+from consensus_lab.zookeeper.serve.monitoring.environment import VERSION, environment
+from consensus_lab.zookeeper.serve.monitoring.java_text import date, decimal, hexadecimal
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.client_port import Client
+    from consensus_lab.zookeeper.serve.standalone import Standalone
+
+NOT_SERVING = "This ZooKeeper instance is not currently serving requests"
+TELNET_CLOSE = b"\xff\xf4\xff\xfd"
+MASK = struct.Struct(">q")
+
+OPERATIONS: dict[int, str] = {
+    OpCode.create_session: "SESS",
+    OpCode.create: "CREA",
+    OpCode.create2: "CREA",
+    OpCode.create_ttl: "CREA",
+    OpCode.create_container: "CREA",
+    OpCode.delete: "DELE",
+    OpCode.delete_container: "DELE",
+    OpCode.exists: "EXIS",
+    OpCode.get_data: "GETD",
+    OpCode.set_data: "SETD",
+    OpCode.sync: "SYNC",
+    OpCode.ping: "PING",
+    OpCode.close_session: "CLOS",
+    OpCode.set_watches: "SETW",
+    OpCode.set_watches2: "STW2",
+    OpCode.add_watch: "ADDW",
+    OpCode.multi: "MULT",
+    OpCode.multi_read: "MLTR",
+    OpCode.get_acl: "GETA",
+    OpCode.set_acl: "SETA",
+    OpCode.get_children: "GETC",
+    OpCode.get_children2: "GETC",
+    OpCode.get_all_children_number: "GETACN",
+    OpCode.remove_watches: "REMW",
+    OpCode.check_watches: "CHKW",
+    OpCode.get_ephemerals: "GETE",
+    OpCode.who_am_i: "HOMI",
+    OpCode.error: "ERRO",
+    REFUSED: "NA",
+}
+"""The names that ``cons`` uses for the last operation of a connection (FinalRequestProcessor.java)."""
+
+Answer = Callable[["Standalone", "Client"], str]
+
+
+def allowed_words(whitelist: tuple[str, ...] | None, *, read_only_mode: bool) -> frozenset[str]:
+    """The words that are answered: always ``srvr``, and those in 4lw.commands.whitelist."""
+    told = set(whitelist or ())
+    words = set(WORDS) | {"stmk"} if "*" in told else told
+    return frozenset(words | {"srvr"} | ({"isro"} if read_only_mode else set()))
+
+
+def answer(server: Standalone, client: Client, word: bytes, rest: bytes) -> bytes | None:
+    """Return the reply to a client that begins with these four bytes, or None if they are not a four-letter word."""
+    if word == TELNET_CLOSE:
+        return b""
+    name = word.decode("latin-1")
+    if name not in WORDS and name != "stmk":
+        return None
+    if name not in server.words:
+        return f"{name} is not executed because it is not in the whitelist.\n".encode()
+    server.note_word(client)
+    if name == "stmk":
+        told = set_mask(server, rest)
+    elif not server.serving and name not in UNCONDITIONAL:
+        told = f"{NOT_SERVING}\n"
+    else:
+        told = WORDS[name](server, client)
+    server.note_word_answered()
+    return told.encode()
+
+
+def set_mask(server: Standalone, rest: bytes) -> str:
+    """Store the trace mask. It has no effect: this server writes no trace."""
+    if len(rest) >= MASK.size:
+        (server.trace_mask,) = MASK.unpack_from(rest)
+    return str(server.trace_mask)
+
+
+def conf(server: Standalone, client: Client) -> str:
+    return "".join(f"{key}={value}\n" for key, value in configuration(server)) + server.membership
+
+
+def configuration(server: Standalone) -> Iterator[tuple[str, object]]:
+    """The settings that ``conf`` lists, in its order (ZooKeeperServer.dumpConf)."""
+    settings = server.settings
+    yield "clientPort", server.client_port
+    yield "secureClientPort", server.secure_port
+    yield "dataDir", settings.snapshot_dir.absolute()
+    yield "dataDirSize", server.data_dir_size
+    yield "dataLogDir", settings.log_dir.absolute()
+    yield "dataLogSize", server.log_dir_size
+    yield "tickTime", settings.tick_time
+    yield "maxClientCnxns", settings.max_client_cnxns
+    yield "minSessionTimeout", settings.timeouts[0]
+    yield "maxSessionTimeout", settings.timeouts[1]
+    yield "clientPortListenBacklog", settings.listen_backlog
+    yield "serverId", server.server_id
+    yield from server.configuration_of_ensemble()
+
+
+def cons(server: Standalone, client: Client) -> str:
+    lines = (connection_line(server, peer, brief=False, asking=peer is client) for peer in client.port.clients.values())
+    return "".join(f"{line}\n" for line in lines) + "\n"
+
+
+def connection_line(server: Standalone, peer: Client, *, brief: bool, asking: bool) -> str:
+    """Describe one connection. The one that sent the command waits for nothing (ServerCnxn.dumpConnectionInfo)."""
+    connection = peer.connection
+    assert connection is not None
+    interest = 0 if asking else peer.interest
+    line = f" {peer.address}[{interest:x}](queued={connection.waiting}"
+    line += f",recved={connection.received},sent={connection.sent}"
+    if connection.session is not None and not brief:
+        line += f",sid=0x{hexadecimal(connection.session_id)},lop={OPERATIONS.get(connection.last.type, 'UNKN')}"
+        line += f",est={server.wall_time(connection.established)},to={connection.timeout}"
+        if connection.last.xid >= 0:
+            line += f",lcxid=0x{hexadecimal(connection.last.xid)}"
+        latency = connection.latency
+        line += f",lzxid=0x{hexadecimal(connection.last.zxid)},lresp={connection.last_response},llat={latency.last}"
+        line += f",minlat={latency.min},avglat={int(latency.average)},maxlat={latency.max}"
+    return f"{line})"
+
+
+def crst(server: Standalone, client: Client) -> str:
+    server.reset_connections()
+    return "Connection stats reset.\n"
+
+
+def dirs(server: Standalone, client: Client) -> str:
+    return f"datadir_size: {server.data_dir_size}\nlogdir_size: {server.log_dir_size}\n"
+
+
+def dump(server: Standalone, client: Client) -> str:
+    """List the sessions by expiry time, their ephemeral nodes, and the connections."""
+    told = f"SessionTracker dump:\n{sessions(server)}ephemeral nodes dump:\n"
+    ephemerals = {session: paths for session, paths in server.tree.ephemerals.items() if paths}
+    told += f"Sessions with Ephemerals ({len(ephemerals)}):\n"
+    for session, paths in ephemerals.items():
+        told += f"0x{hexadecimal(session)}:\n" + "".join(f"\t{path}\n" for path in paths)
+    return f"{told}Connections dump:\nConnections {sets(server.connection_sets(client.port))}"
+
+
+def sessions(server: Standalone) -> str:
+    """List the sessions by expiry time. A follower lists the timeouts of global sessions, which the leader expires.
+
+    If servers may have local sessions, those come first. (LearnerSessionTracker.java, LeaderSessionTracker.java.)
+    """
+
+    def listed(*, local: bool) -> str:
+        buckets = server.buckets().items()
+        return sets({at: [f"0x{hexadecimal(s.id)}" for s in bucket if s.local is local] for at, bucket in buckets})
+
+    with_local = server.service.core.settings.local_sessions
+    told = f"Local Session {listed(local=True)}" if with_local else ""
+    if server.mode in ("standalone", "leader"):
+        return f"{told}{'Global ' if with_local else ''}Session {listed(local=False)}"
+    known = sorted(server.database.sessions.items())
+    told += f"Global Sessions({len(known)}):\n"
+    return told + "".join(f"0x{hexadecimal(session)}\t{timeout}ms\n" for session, timeout in known)
+
+
+def sets(buckets: dict[int, list[str]]) -> str:
+    """Format the buckets of an expiry queue, whose times are on the monotonic clock (ExpiryQueue.dump)."""
+    told = f"Sets ({len(buckets)})/({sum(map(len, buckets.values()))}):\n"
+    offset = time.time() * 1000 - time.monotonic() * 1000
+    for expiry in sorted(buckets):
+        told += f"{len(buckets[expiry])} expire at {date(expiry + offset)}:\n"
+        told += "".join(f"\t{line}\n" for line in buckets[expiry])
+    return told
+
+
+def envi(server: Standalone, client: Client) -> str:
+    return "Environment:\n" + "".join(f"{key}={value}\n" for key, value in environment())
+
+
+def gtmk(server: Standalone, client: Client) -> str:
+    return str(server.trace_mask)
+
+
+def hash_(server: Standalone, client: Client) -> str:
+    return "".join(f"{hexadecimal(zxid)}: {digest}\n" for zxid, digest in server.digests)
+
+
+def isro(server: Standalone, client: Client) -> str:
+    if not server.serving:
+        return "null"
+    return "ro" if server.read_only else "rw"
+
+
+def mntr(server: Standalone, client: Client) -> str:
+    lines = [("version", VERSION), ("server_state", server.mode)]
+    lines += [("peer_state", server.facts.peer_state)] if server.facts.peer_state else []
+    lines += [(name, decimal(value)) for name, value in server.metrics.values()]
+    return "".join(f"zk_{name}\t{value}\n" for name, value in lines)
+
+
+def ruok(server: Standalone, client: Client) -> str:
+    return "imok"
+
+
+def srst(server: Standalone, client: Client) -> str:
+    server.reset_stats()
+    return "Server stats reset.\n"
+
+
+def srvr(server: Standalone, client: Client) -> str:
+    return f"{version(server)}{server_stats(server)}"
+
+
+def version(server: Standalone) -> str:
+    """The first lines of ``srvr`` and ``stat`` (StatCommand.java)."""
+    read_only = "READ-ONLY mode; serving only read-only clients\n" if server.read_only else ""
+    return f"Zookeeper version: {VERSION}\n{read_only}"
+
+
+def server_stats(server: Standalone) -> str:
+    """The statistics of the whole server (ServerStats.toString)."""
+    latency, sizes = server.latency, server.facts.proposal_sizes
+    last, least, most = sizes or (0, 0, 0)
+    proposals = f"Proposal sizes last/min/max: {last}/{least}/{most}\n" if sizes else ""
+    return (
+        f"Latency min/avg/max: {latency.min}/{decimal(round(latency.average, 4))}/{latency.max}\n"
+        f"Received: {server.packets_received}\nSent: {server.packets_sent}\nConnections: {server.connection_count}\n"
+        f"Outstanding: {server.outstanding}\nZxid: 0x{hexadecimal(server.zxid)}\nMode: {server.mode}\n"
+        f"Node count: {server.tree.node_count}\n{proposals}"
+    )
+
+
+def stat(server: Standalone, client: Client) -> str:
+    lines = (connection_line(server, peer, brief=True, asking=peer is client) for peer in client.port.clients.values())
+    listed = "".join(f"{line}\n" for line in lines)
+    return f"{version(server)}Clients:\n{listed}\n{server_stats(server)}"
+
+
+def wchc(server: Standalone, client: Client) -> str:
+    told = ""
+    for session, paths in server.watches_by_session():
+        told += f"0x{hexadecimal(session)}\n" + "".join(f"\t{path}\n" for path in paths)
+    return f"{told}\n"
+
+
+def wchp(server: Standalone, client: Client) -> str:
+    told = ""
+    for path, sessions in server.watches_by_path():
+        told += f"{path}\n" + "".join(f"\t0x{hexadecimal(session)}\n" for session in sessions)
+    return f"{told}\n"
+
+
+def wchs(server: Standalone, client: Client) -> str:
+    found = server.tree.data_watches.summary()
+    return f"{found.watchers} connections watching {found.paths} paths\nTotal watches:{found.watches}\n"
+
+
+WORDS: dict[str, Answer] = {
+    word.__name__.rstrip("_"): word
+    for word in (
+        conf, cons, crst, dirs, dump, envi, gtmk, hash_, isro, mntr, ruok, srst, srvr, stat, wchc, wchp, wchs,
+    )
+}  # fmt: skip
+UNCONDITIONAL = frozenset({"envi", "gtmk", "isro", "ruok", "stmk"})
+"""These words are answered even while the server does not serve clients."""

@@ -1,0 +1,135 @@
+"""A minimal HTTP/1.1 server for operators' tools: one request per connection, answered by a handler.
+
+The handler decides what a path means. A request that is too long, too slow or invalid ends only its own connection.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field, replace
+from http import HTTPStatus
+from urllib.parse import parse_qsl, unquote, urlsplit
+
+from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
+from consensus_lab.zookeeper.serve.errors import ListenError
+from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
+
+BACKLOG = 100
+LONGEST_HEAD = 16 * 1024  # bytes
+PATIENCE = 30.0  # seconds, for a client to send the head of a request, and to read the answer
+PATIENCE_FOR_BODY = 600.0  # seconds
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """A request. Header names are in lower case; the body is received only when the handler reads it."""
+
+    method: str
+    path: str
+    query: Mapping[str, str]
+    headers: Mapping[str, str]
+    address: str  # the client's
+    read_body: Callable[[], Awaitable[bytes]]
+
+
+@dataclass(frozen=True, slots=True)
+class Response:
+    """The answer to a request."""
+
+    body: bytes
+    content_type: str = "text/plain;charset=utf-8"
+    status: int = 200
+    headers: Mapping[str, str] = field(default_factory=dict)
+
+
+class BadRequest(Exception):
+    """The request is not valid HTTP, or larger than allowed."""
+
+
+Handler = Callable[[Request], Awaitable[Response]]
+
+
+class HttpServer:
+    """Listens on one port until it is stopped. `key` is the setting of that port; `longest_body` is in bytes."""
+
+    def __init__(self, key: str, handler: Handler, *, longest_body: int = 0) -> None:
+        self._key = key
+        self._handler = handler
+        self._longest_body = longest_body
+        self._server: asyncio.Server | UnifiedPort | None = None
+
+    async def start(self, address: str, port: int, *, tls: ssl.SSLContext | None = None, plain: bool = False) -> int:
+        """Start to listen, with `tls` for HTTPS, and with `plain` as well also for HTTP.
+
+        Returns the port. Raises ListenError.
+        """
+        try:
+            host = listening_host(address)
+            if tls is not None and plain:
+                self._server = UnifiedPort(listening_sockets(host, port, BACKLOG), self._new_connection, tls)
+            else:
+                self._server = await asyncio.start_server(self._serve, host, port, limit=LONGEST_HEAD, ssl=tls)
+        except OSError as error:
+            raise ListenError(self._key, address, port, error) from error
+        listening: int = self._server.sockets[0].getsockname()[1]
+        return listening
+
+    def _new_connection(self) -> asyncio.Protocol:
+        return asyncio.StreamReaderProtocol(asyncio.StreamReader(limit=LONGEST_HEAD), self._serve)
+
+    async def stop(self) -> None:
+        if self._server is not None:
+            self._server.close()
+            self._server = None
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        try:
+            async with asyncio.timeout(PATIENCE):
+                request = await self._read(reader, writer.get_extra_info("peername")[0])
+            is_head = request.method == "HEAD"  # the same as GET, but without the body of the answer
+            response = await self._handler(replace(request, method="GET") if is_head else request)
+            async with asyncio.timeout(PATIENCE):
+                writer.write(head_of(response) if is_head else head_of(response) + response.body)
+                await writer.drain()
+        except (BadRequest, OSError, EOFError, TimeoutError, asyncio.LimitOverrunError):
+            pass  # the connection is closed without an answer
+        finally:
+            writer.close()
+
+    async def _read(self, reader: asyncio.StreamReader, address: str) -> Request:
+        head = await reader.readuntil(b"\r\n\r\n")
+        method, target, headers = parse_head(head)
+        length = headers.get("content-length", "0")
+        if not length.isdecimal() or int(length) > self._longest_body:
+            raise BadRequest(f"the body has {length} bytes; at most {self._longest_body} are allowed")
+
+        async def read_body() -> bytes:
+            async with asyncio.timeout(PATIENCE_FOR_BODY):
+                return await reader.readexactly(int(length))
+
+        url = urlsplit(target)
+        query = dict(reversed(parse_qsl(url.query, keep_blank_values=True)))  # the first value of a name counts
+        return Request(method, unquote(url.path), query, headers, address, read_body)
+
+
+def parse_head(head: bytes) -> tuple[str, str, dict[str, str]]:
+    """Return the method, the target and the headers of a request. Raises BadRequest."""
+    first, *lines = head.decode("latin-1").split("\r\n")
+    words = first.split(" ")
+    if len(words) != 3 or not words[2].startswith("HTTP/1."):
+        raise BadRequest("the request line is not HTTP/1")
+    pairs = (line.partition(":") for line in lines if line)
+    return words[0], words[1], {name.strip().lower(): value.strip() for name, _, value in pairs}
+
+
+def head_of(response: Response) -> bytes:
+    """Encode the status line and the headers of an answer."""
+    try:
+        phrase = HTTPStatus(response.status).phrase
+    except ValueError:
+        phrase = ""
+    headers = {"Content-Type": response.content_type, "Content-Length": str(len(response.body)), "Connection": "close"}
+    lines = [f"HTTP/1.1 {response.status} {phrase}", *(f"{k}: {v}" for k, v in {**headers, **response.headers}.items())]
+    return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n"

@@ -1,0 +1,71 @@
+"""Follows a running ensemble: turns the events that its servers record into steps of the simulator, almost live."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import gettempdir
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.sim import WorldStep
+from consensus_lab.zookeeper.serve.recordings.merging import Merging
+from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Heard, read_line, read_recordings
+
+RECORDINGS = "server*/heard.jsonl"
+LAG = 200_000  # microseconds until a recorded line is in its file, at most
+
+
+class Following:
+    """Follows the servers of `zk ensemble` with this folder. Raises BadInput if there are none."""
+
+    def __init__(self, folder: Path) -> None:
+        paths = sorted(folder.glob(RECORDINGS))
+        if not paths:
+            raise BadInput(f"{folder}: no ensemble runs here; `zk ensemble` prints the folder of its servers")
+        recordings = read_recordings(paths)
+        self._read = {path: (heard[0].node, 0) for path, heard in zip(paths, recordings.values(), strict=True)}
+        self._running = set(recordings)
+        self._merging = Merging(recordings)
+        self.start = self._merging.world
+        self.captions = self._merging.captions
+
+    def news(self) -> Sequence[WorldStep]:
+        """Return the steps since the last call."""
+        known, before = time.time_ns() // 1000 - LAG, len(self._merging.steps)
+        for path in self._read:
+            self._read_on(path)
+        self._merging.run(known)
+        return self._merging.steps[before:]
+
+    def _read_on(self, path: Path) -> None:
+        node, offset = self._read[path]
+        with path.open("rb") as file:
+            file.seek(offset)
+            data = file.read()
+        whole = data[: data.rfind(b"\n") + 1]
+        for number, line in enumerate(whole.decode().splitlines()):
+            at, kind, facts = read_line(line, str(path))
+            if kind == "up" and node in self._running and (offset or number):
+                self._merging.add(Heard(at - 1, node, "killed", ()))  # it was killed
+            if offset or number:
+                self._merging.add(Heard(at, node, kind, facts))
+            self._running = self._running - {node} if kind in ENDS else self._running | {node}
+        self._read[path] = node, offset + len(whole)
+
+
+def newest_ensemble() -> Path:
+    """Return the folder of the last `zk ensemble` that was started without --data. Raises BadInput if none runs.
+
+    A folder in which a server has recorded nothing is of an ensemble that is still starting, or was killed then.
+    """
+    found = [
+        folder
+        for folder in Path(gettempdir()).glob("consensus-lab-zk-*")
+        if len([*folder.glob("server*")]) == len([*folder.glob(RECORDINGS)]) > 0
+    ]
+    if not found:
+        raise BadInput(
+            "no ensemble runs on this machine: start one with `consensus-lab zk ensemble`, and wait for its leader"
+        )
+    return max(found, key=lambda folder: folder.stat().st_mtime)

@@ -1,0 +1,1 @@
+"""Who may connect to a server: TLS, key stores, SASL, and the audit log."""

@@ -1,0 +1,131 @@
+"""Key stores and trust stores, in the three formats that Apache's guides use: PEM, JKS and PKCS12.
+
+`ssl.keyStore.type` sets the format; without it the end of the file's name does. As in Java, a store of type JKS may
+contain PKCS12, because today's keytool writes PKCS12 whatever the file's name is. (Apache: KeyStoreFileType.java.)
+"""
+
+from __future__ import annotations
+
+import ssl
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+
+from consensus_lab.zookeeper.serve.configuration.properties import text_of
+from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
+from consensus_lab.zookeeper.serve.security.jks import MAGIC, JksError, read_jks
+
+STARTS = {"JKS": MAGIC.to_bytes(4, "big"), "PKCS12": b"\x30\x82"}
+TYPES = {"PEM": "PEM", "JKS": "JKS", "PKCS12": "PKCS12", "P12": "PKCS12", "PFX": "PKCS12"}
+
+
+@dataclass(frozen=True, slots=True)
+class Store:
+    """A file of keys and certificates. `place` is the beginning of every error message about it."""
+
+    path: Path
+    type: str | None
+    password: str
+    place: str
+
+    def add_key_to(self, context: ssl.SSLContext) -> None:
+        """Make the server use this store's key and certificate. Raises StoreError."""
+        if self._type() == "PEM":
+            with self._pem_file() as path:
+                self._use(lambda: context.load_cert_chain(path, password=self.password))
+            return
+        key, chain, _ = self._contents()
+        if key is None or not chain:
+            raise StoreError(f"{self.place}: the store has no private key with its certificate")
+        with NamedTemporaryFile(suffix=".pem") as file:  # readable only by its owner; ssl needs keys in files
+            file.write(key + pem(chain))
+            file.flush()
+            self._use(lambda: context.load_cert_chain(file.name))
+
+    def add_trust_to(self, context: ssl.SSLContext) -> None:
+        """Accept clients whose certificates are signed by certificates in this store. Raises StoreError."""
+        if self._type() == "PEM":
+            with self._pem_file() as path:
+                self._use(lambda: context.load_verify_locations(path), needs_key=False)
+            return
+        _, _, trusted = self._contents()
+        if not trusted:
+            raise StoreError(f"{self.place}: the store has no trusted certificate")
+        self._use(lambda: context.load_verify_locations(cadata=b"".join(trusted)))
+
+    def _type(self) -> str:
+        told = (self.type or self.path.suffix.lstrip(".")).upper()
+        if told not in TYPES:
+            raise StoreError(f"{self.place} is {told or 'of unknown type'}; allowed: PEM, JKS or PKCS12")
+        return TYPES[told]
+
+    @contextmanager
+    def _pem_file(self) -> Iterator[Path]:
+        """Yield the file, or a copy in UTF-8 if it is in UTF-16, as Windows' shell writes it."""
+        try:
+            data = self.path.read_bytes()
+        except OSError as error:
+            raise StoreError(f"{self.place}: the store cannot be used: {error.strerror}") from error
+        if not data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+            yield self.path
+            return
+        with NamedTemporaryFile(suffix=".pem") as file:
+            file.write(text_of(data).encode())
+            file.flush()
+            yield Path(file.name)
+
+    def _contents(self) -> tuple[bytes | None, list[bytes], list[bytes]]:
+        """Return the key in PEM, its chain, and the trusted certificates in DER."""
+        try:
+            data = self.path.read_bytes()
+            if self._type() == "JKS" and data[:4] == MAGIC.to_bytes(4, "big"):
+                store = read_jks(data, self.password)
+                key = store.key and ssl.DER_cert_to_PEM_cert(store.key).replace("CERTIFICATE", "PRIVATE KEY").encode()
+                return key, list(store.chain), store.trusted
+            return read_pkcs12(data, self.password)
+        except OSError as error:
+            raise StoreError(f"{self.place}: the store cannot be used: {error.strerror}") from error
+        except (JksError, ValueError) as error:
+            raise StoreError(f"{self.place}: the store cannot be used: {self._cause() or error}") from error
+
+    def _use(self, loading: Callable[[], object], *, needs_key: bool = True) -> None:
+        try:
+            loading()
+        except (OSError, ssl.SSLError) as error:
+            cause = self._cause(needs_key=needs_key) if isinstance(error, ssl.SSLError) else None
+            raise StoreError(f"{self.place}: the store cannot be used: {cause or error.strerror or error}") from error
+
+    def _cause(self, *, needs_key: bool = True) -> str | None:
+        """Say what is wrong with the file, which OpenSSL does not. Return None if it cannot be seen."""
+        data = self.path.read_bytes()
+        kind = next((name for name, start in STARTS.items() if data.startswith(start)), None)
+        if not data:
+            return "it is empty"
+        if self._type() != "PEM":
+            return "it is a PEM file; set its type to PEM" if b"-----BEGIN" in data else None
+        if b"BEGIN" not in data.replace(b"\0", b""):
+            return f"it is {f'a {kind} store; set its type to {kind}' if kind else 'no PEM file: no line has BEGIN'}"
+        parts = {"private key": b"PRIVATE KEY-----"} if needs_key else {}
+        parts["certificate"] = b"BEGIN CERTIFICATE"
+        missing = [name for name, mark in parts.items() if mark not in data.replace(b"\0", b"")]
+        return f"it has no {missing[0]}" if missing else "the password is wrong, or the file is damaged"
+
+
+def pem(certificates: list[bytes]) -> bytes:
+    return "".join(map(ssl.DER_cert_to_PEM_cert, certificates)).encode()
+
+
+def read_pkcs12(data: bytes, password: str) -> tuple[bytes | None, list[bytes], list[bytes]]:
+    """Return the key in PEM, its chain, and the other certificates. Raises ValueError for a wrong password or file."""
+    try:
+        from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, pkcs12
+    except ImportError as error:
+        raise MissingError("a PKCS12 store", "cryptography", "tls") from error
+    store = pkcs12.load_pkcs12(data, password.encode())
+    key = store.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) if store.key else None
+    others = [other.certificate.public_bytes(Encoding.DER) for other in store.additional_certs]
+    own = [store.cert.certificate.public_bytes(Encoding.DER)] if store.cert else []
+    return key, own + others, others if key else own + others

@@ -1,0 +1,282 @@
+"""TLS: makes ssl contexts from the stores, versions and ciphers in zoo.cfg.
+
+(Apache: X509Util.java, X509AuthenticationProvider.java.)
+"""
+
+from __future__ import annotations
+
+import logging
+import ssl
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.configuration.properties import text_of
+from consensus_lab.zookeeper.serve.configuration.settings import Settings
+from consensus_lab.zookeeper.serve.errors import StoreError
+from consensus_lab.zookeeper.serve.security.key_stores import Store
+
+LOG = logging.getLogger("consensus_lab.serve")
+
+VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
+CLIENT_AUTH = {"need": ssl.CERT_REQUIRED, "want": ssl.CERT_OPTIONAL, "none": ssl.CERT_NONE}
+ATTRIBUTES = {
+    "commonName": "CN",
+    "countryName": "C",
+    "localityName": "L",
+    "stateOrProvinceName": "ST",
+    "streetAddress": "STREET",
+    "organizationName": "O",
+    "organizationalUnitName": "OU",
+    "domainComponent": "DC",
+    "userId": "UID",
+}
+
+
+class TlsSettings(NamedTuple):
+    """The settings for connections of one kind. `prefix` begins their keys, and `switches` name who turns TLS on."""
+
+    prefix: str
+    switches: tuple[str, ...]
+    key_store: Path | None
+    key_store_password: str
+    key_store_password_path: Path | None
+    key_store_type: str | None
+    trust_store: Path | None
+    trust_store_password: str
+    trust_store_password_path: Path | None
+    trust_store_type: str | None
+    client_auth: str
+    tls_protocols: tuple[str, ...]
+    tls_protocol: str | None
+    cipher_suites: tuple[str, ...]
+    check_crl: bool
+    check_ocsp: bool
+    context_supplier: str | None
+
+
+def with_clients(settings: Settings) -> TlsSettings:
+    """The settings for the connections of clients."""
+    names = TlsSettings._fields[2:]
+    switches = "secureClientPort", "zookeeper.client.portUnification"
+    return TlsSettings("ssl.", switches, *(getattr(settings, name) for name in names))
+
+
+def with_servers(settings: Settings) -> TlsSettings:
+    """The settings for the connections between the servers of an ensemble."""
+    names = TlsSettings._fields[2:]
+    switches = "zookeeper.sslQuorum", "zookeeper.portUnification"
+    return TlsSettings("ssl.quorum.", switches, *(getattr(settings, f"quorum_{name}") for name in names))
+
+
+def with_operators(settings: Settings) -> TlsSettings:
+    """The settings for the admin server, which has the stores of the ensemble, as in JettyAdminServer.java."""
+    client_auth = "need" if settings.admin_client_auth else "none"
+    switches = "zookeeper.admin.forceHttps", "zookeeper.admin.portUnification"
+    return with_servers(settings)._replace(switches=switches, client_auth=client_auth, check_crl=False)
+
+
+def server_context(config: Config) -> ssl.SSLContext:
+    """Make the context for the secure port. Raises StoreError.
+
+    With client.certReload=true, each handshake uses the current contents of the stores.
+    """
+    told = with_clients(config.settings)
+    if config.settings.tls_provider != "x509":
+        raise unsupported(config, "ssl.authProvider", "only x509 can identify the clients here")
+    if config.settings.verify_clients:
+        raise unsupported(config, "ssl.clientHostnameVerification", "clients are not compared with their certificates")
+    return accepting_context(config, told, reload=config.settings.certificate_reload)
+
+
+def accepting_context(config: Config, told: TlsSettings, *, reload: bool) -> ssl.SSLContext:
+    """Make a context for a port. With `reload` each handshake uses the current stores. Raises StoreError."""
+    context = new_context(config, told)
+    if reload:
+        newest = NewestContext(context, told, lambda: new_context(config, told))
+        context.sni_callback = newest.use
+    return context
+
+
+def new_context(config: Config, told: TlsSettings, *, calling: bool = False) -> ssl.SSLContext:
+    """Make a context from the current contents of the stores: for a port, or for calling one. Raises StoreError.
+
+    Without a trust store no certificate is trusted, so a client that must send one is refused, as by Apache's server.
+    Trusting this machine's certificate authorities would accept everyone who has bought a certificate.
+    """
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT if calling else ssl.PROTOCOL_TLS_SERVER)
+    if told.context_supplier:
+        raise unsupported(config, f"{told.prefix}context.supplier.class", "this server cannot load a Java class")
+    context.check_hostname = False  # `serve.quorum.identity` does that for both ends of a connection
+    key_store_of(config, told).add_key_to(context)
+    context.verify_mode = ssl.CERT_REQUIRED if calling else CLIENT_AUTH[told.client_auth]
+    if told.trust_store is not None:
+        trust_store_of(config, told, told.trust_store).add_trust_to(context)
+    elif context.verify_mode != ssl.CERT_NONE:
+        LOG.warning("TLS: %strustStore.location is not set, so no certificate is trusted", told.prefix)
+    if context.verify_mode != ssl.CERT_NONE:
+        check_revocation(context, config, told)
+    choose_versions(context, config, told)
+    choose_ciphers(context, config, told)
+    return context
+
+
+def check_revocation(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+    """With ssl.crl=true, refuse certificates that their authority has revoked. Raises StoreError.
+
+    Apache's server downloads the lists from the addresses in the certificates. OpenSSL downloads nothing, so the lists
+    must be in the trust store, which must be a PEM file. Java ignores them there.
+    """
+    if told.check_ocsp:
+        reason = f"this server cannot ask an OCSP server; {told.prefix}crl=true checks revocation lists"
+        raise unsupported(config, f"{told.prefix}ocsp", reason)
+    if not told.check_crl:
+        return
+    if not context.cert_store_stats()["crl"]:
+        place = config.place(f"zookeeper.{told.prefix}crl")
+        raise StoreError(
+            f"{place}{told.prefix}crl is true, but {told.prefix}trustStore.location has no revocation list; append the "
+            "list of each authority to that file, in PEM (BEGIN X509 CRL)"
+        )
+    context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN
+
+
+def unsupported(config: Config, key: str, reason: str) -> StoreError:
+    """The error for a setting that Apache's server has. Without it the server might let more clients in."""
+    return StoreError(f"{config.place(f'zookeeper.{key}')}{key} is not supported: {reason}")
+
+
+class NewestContext:
+    """Uses the current stores for each new connection.
+
+    If a store cannot be read, the last valid context stays in use.
+    """
+
+    def __init__(self, context: ssl.SSLContext, told: TlsSettings, make: Callable[[], ssl.SSLContext]) -> None:
+        self._make = make
+        self._stores = told.key_store, told.trust_store
+        self._context = context
+        self._seen = self._changed_at()
+
+    def use(self, connection: ssl.SSLObject, name: str | None, context: ssl.SSLContext) -> None:
+        """Replace the connection's context. ssl calls this when a client starts a handshake."""
+        if (current := self.current()) is not context:
+            connection.context = current
+
+    def current(self) -> ssl.SSLContext:
+        """The context for a new connection."""
+        seen = self._changed_at()
+        if seen != self._seen:
+            self._seen = seen
+            try:
+                self._context = self._make()
+                LOG.info("TLS: the stores have changed; the new ones are in use")
+            except StoreError as error:
+                LOG.warning("TLS: the stores have changed but cannot be used; the old ones stay in use: %s", error)
+        return self._context
+
+    def _changed_at(self) -> list[tuple[int, int]]:
+        """The time of the last change and the inode of each store: a store is usually replaced by a new file."""
+        found = []
+        for path in self._stores:
+            try:
+                status = path.stat() if path else None
+            except OSError:
+                status = None
+            found.append((status.st_mtime_ns, status.st_ino) if status else (0, 0))
+        return found
+
+
+def key_store_of(config: Config, told: TlsSettings) -> Store:
+    """The store with the server's own certificate. Raises StoreError if it is not set."""
+    if told.key_store is None:
+        place = next(filter(None, map(config.place, told.switches)), "")
+        raise StoreError(
+            f"{place}TLS is on, but {told.prefix}keyStore.location is not set; "
+            "it names the file with the certificate and key"
+        )
+    place = place_of(config, told, "keyStore", told.key_store)
+    password = password_of(config, told, "keyStore", told.key_store_password, told.key_store_password_path)
+    return Store(told.key_store, told.key_store_type, password, place)
+
+
+def trust_store_of(config: Config, told: TlsSettings, path: Path) -> Store:
+    """The store with the certificates that sign those of others. Raises StoreError."""
+    password = password_of(config, told, "trustStore", told.trust_store_password, told.trust_store_password_path)
+    return Store(path, told.trust_store_type, password, place_of(config, told, "trustStore", path))
+
+
+def place_of(config: Config, told: TlsSettings, name: str, path: Path) -> str:
+    """The beginning of an error message about a store."""
+    key = f"{told.prefix}{name}.location"
+    return f"{config.place(f'zookeeper.{key}')}{key}: {path}"
+
+
+def password_of(config: Config, told: TlsSettings, name: str, password: str, path: Path | None) -> str:
+    """A store's password, read from the password file if one is set. A line end at the end of the file is removed."""
+    if path is None:
+        return password
+    try:
+        return text_of(path.read_bytes()).removesuffix("\n").removesuffix("\r")
+    except OSError as error:
+        place = config.place(f"zookeeper.{told.prefix}{name}.passwordPath")
+        raise StoreError(f"{place}{path}: the password cannot be read: {error.strerror}") from error
+
+
+def choose_versions(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+    """Set the TLS versions: by default 1.2 and 1.3. Older ones are refused."""
+    wished = told.tls_protocols or ((told.tls_protocol,) if told.tls_protocol else tuple(VERSIONS))
+    chosen = [VERSIONS[name] for name in wished if name in VERSIONS]
+    if not chosen:
+        key = f"{told.prefix}enabledProtocols"
+        place = config.place(f"zookeeper.{key}") or config.place(f"zookeeper.{told.prefix}protocol")
+        raise StoreError(f"{place}{key} is {','.join(wished)!r}; allowed: {' and '.join(VERSIONS)}")
+    context.minimum_version, context.maximum_version = min(chosen), max(chosen)
+
+
+def choose_ciphers(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+    """Set the cipher suites of TLS 1.2, by Java's or OpenSSL's names. OpenSSL chooses those of TLS 1.3.
+
+    A version of TLS without a suite is switched off, as in Java.
+    """
+    suites = [openssl_name(suite) for suite in told.cipher_suites]
+    older = [suite for suite in suites if not suite.startswith("TLS_")]
+    if suites and not older:
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+    if suites == older and suites:
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+    if context.minimum_version > context.maximum_version:
+        place = config.place(f"zookeeper.{told.prefix}ciphersuites")
+        raise StoreError(f"{place}{told.prefix}ciphersuites has no suite for the enabled versions of TLS")
+    if not older:
+        return
+    try:
+        context.set_ciphers(":".join(older))
+    except ssl.SSLError as error:
+        key = f"{told.prefix}ciphersuites"
+        place = config.place(f"zookeeper.{key}")
+        raise StoreError(f"{place}{key} has no known cipher suite: {', '.join(told.cipher_suites)}") from error
+
+
+def openssl_name(suite: str) -> str:
+    """Convert Java's name of a cipher suite to OpenSSL's.
+
+    TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 becomes ECDHE-RSA-AES128-GCM-SHA256. A suite of TLS 1.3 keeps its name.
+    """
+    if "_WITH_" not in suite:
+        return suite
+    name = suite.removeprefix("TLS_").replace("_WITH_", "_").replace("AES_128", "AES128").replace("AES_256", "AES256")
+    return name.replace("CHACHA20_POLY1305_SHA256", "CHACHA20_POLY1305").replace("_", "-")
+
+
+def subject_of(certificate: dict[str, Any]) -> str:
+    """A certificate's subject in Java's format (RFC 2253, last part first). It is the id in the scheme x509."""
+    parts = [f"{ATTRIBUTES.get(name, name)}={escape(value)}" for ((name, value),) in certificate.get("subject", ())]
+    return ",".join(reversed(parts))
+
+
+def escape(value: str) -> str:
+    """Escape the characters that have a meaning in that format."""
+    escaped = "".join(f"\\{letter}" if letter in ',+"\\<>;=' else letter for letter in value)
+    return f"\\{escaped}" if escaped[:1] in (" ", "#") else escaped

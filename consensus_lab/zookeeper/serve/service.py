@@ -1,0 +1,321 @@
+"""Connects the client ports, the service and the disk, one turn of the event loop at a time.
+
+In each turn it takes in the data that clients sent, submits the log records to the group commit, and sends the replies.
+The service (`zookeeper/core/server.py`) is pure and never waits: a write is answered in the turn after its fsync.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import time
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING
+
+from consensus_lab.zookeeper.core.acl import X509Provider
+from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Latency
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.serve.configuration.settings import Settings
+from consensus_lab.zookeeper.serve.connection_limits import Admission, BlueThrottle
+from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
+from consensus_lab.zookeeper.serve.request_throttle import RequestThrottle
+from consensus_lab.zookeeper.serve.security.sasl import DigestMd5
+from consensus_lab.zookeeper.wire.records import ConnectRequest
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.client_port import Client
+
+UNREAD = "the client does not read its replies"
+FULL = "the client must first read the replies that it has requested"
+BUSY = "too many requests are in process"
+STALLED = "the client's requests wait in the throttle's queue"
+ENOUGH = 128  # with this number of writes, do not wait for more before the fsync
+LONGEST_TICK = 0.5  # seconds between two checks for expired sessions
+PAUSE = 1500  # ms: if two checks are further apart, this process has not run for a while
+LENGTH = 4  # bytes, before every frame
+MANY_GONE = 10_000  # closed connections: asyncio's own loop, unlike uvloop, leaves a reference cycle for each
+
+
+def now() -> Now:
+    """The current time in ms, in the form that the service needs."""
+    return Now(int(time.time() * 1000), int(time.monotonic() * 1000))
+
+
+class Service:
+    """Serves the clients of all ports. `submit` writes records to disk; call `durable` when they are there."""
+
+    def __init__(
+        self,
+        make_core: Callable[[Callable[[ConnectRequest], bool]], Server],
+        settings: Settings,
+        metrics: Metrics,
+        submit: Callable[[list[bytes]], None],
+        users: Mapping[str, str] | None,
+    ) -> None:
+        self.core = make_core(self.admits)
+        self.running = False  # whether requests are handled
+        self.serving = False  # whether also clients of this server may send some
+        self.clients: dict[Connection, Client] = {}
+        self.outstanding = 0  # writes that are not durable yet
+        self.admission = Admission(settings.max_client_cnxns, settings.max_cnxns)
+        self.received_by_gone = self.sent_to_gone = 0  # packets of closed connections
+        self.delivered = 0  # bytes
+        self._event_bytes_of_gone = 0
+        self._gone = 0  # connections closed since the last garbage collection
+        self.response_sizes = Latency()  # sizes in bytes, of the last response in each write to a socket
+        self.connection_throttle = BlueThrottle(settings, now().elapsed)
+        self.throttles = settings.request_throttle_most > 0
+        self._throttle = RequestThrottle(settings, metrics) if self.throttles else None
+        self.word: Callable[[Client, bytes, bytes], bytes | None] = lambda client, word, rest: None
+        self._settings = settings
+        self._metrics = metrics
+        self._submit = submit
+        self._users = users
+        self._sessionless: dict[Client, float] = {}
+        self._gathered: list[bytes] = []  # records for the next batch of the log
+        self._heard: list[Connection] = []  # connections that sent data in this turn
+        self._busy: dict[Client, None] = {}  # paused because too many requests are in process
+        self._loop = asyncio.get_running_loop()
+        self._turn: asyncio.Handle | None = None
+        self._ticking: asyncio.TimerHandle | None = None
+        self._ticked = 0  # ms: the time of the last check for expired sessions
+        self._has_waited = False  # whether that check ended nothing, because of a pause
+        self._settled: asyncio.Future[None] | None = None
+
+    def start(self, *, admitting: bool = True) -> None:
+        """Start to accept requests; without `admitting` only those that other servers send."""
+        self.running, self.serving = True, admitting
+        self._ticked = now().elapsed
+        self._tick()
+
+    def stop(self) -> None:
+        """Accept no more requests. Those accepted before are still written to disk, and answered afterwards."""
+        self.running = self.serving = False
+        self._end_turn()
+        self._log()
+        if self._ticking is not None:
+            self._ticking.cancel()
+
+    def abandon(self) -> None:
+        """Stop serving at once. Requests that are not answered yet stay unanswered."""
+        self.running = self.serving = False
+        for due in (self._turn, self._ticking):
+            if due is not None:
+                due.cancel()
+        self._turn = None
+        self._gathered.clear()
+        self._heard.clear()
+        self._busy.clear()
+        if self._throttle is not None:
+            self._throttle = RequestThrottle(self._settings, self._metrics)
+        self.outstanding = 0
+
+    async def settle(self) -> None:
+        """Accept no more requests, and wait until all earlier ones are on disk and answered."""
+        self.stop()
+        while self.outstanding:
+            self._settled = self._loop.create_future()
+            await self._settled
+
+    # -- clients ---------------------------------------------------------------------------------------------------
+
+    def connected(self, client: Client, address: str, subject: str | None) -> Connection:
+        """Register a new client, and the subject of its certificate, if any.
+
+        It must ask for a session within a time limit.
+        """
+        provider = self.core.settings.providers.get("x509")
+        known = provider.identify(subject) if subject is not None and isinstance(provider, X509Provider) else ()
+        connection = self.core.connect(address, now(), ids=known)
+        if self._users is not None:
+            connection.sasl = DigestMd5(self._users)
+        self.clients[connection] = client
+        self._sessionless[client] = self._loop.time() + self._settings.sessionless_timeout / 1000
+        return connection
+
+    def lost(self, client: Client) -> None:
+        """Remove a client that has disconnected."""
+        self._sessionless.pop(client, None)
+        self._busy.pop(client, None)
+        connection = client.connection
+        if connection is not None:
+            if self._throttle is not None:
+                for data in self._throttle.forget(connection):
+                    self._take_in(connection, data)
+            del self.clients[connection]
+            self.absorb(connection)
+            self.core.closed(connection)
+        self._gone += 1
+        if self._gone == MANY_GONE:
+            self._gone = 0
+            gc.collect()
+
+    def absorb(self, connection: Connection) -> None:
+        """Add a connection's counts to the totals of closed connections."""
+        self.received_by_gone += connection.received
+        self.sent_to_gone += connection.sent
+        self._event_bytes_of_gone += connection.event_bytes
+        connection.event_bytes = 0
+
+    @property
+    def event_bytes(self) -> int:
+        """The number of bytes of watch events that were sent."""
+        return self._event_bytes_of_gone + sum(connection.event_bytes for connection in self.clients)
+
+    def dropped(self) -> None:
+        """Count a client that closed its connection itself."""
+        self._metrics.counters["connection_drop_count"].add()
+
+    def asked(self, client: Client, word: bytes, rest: bytes) -> bytes | None:
+        """Answer a client whose first four bytes are a four-letter word. Returns None if they are not."""
+        return self.word(client, word, rest)
+
+    def admitted(self, client: Client) -> bool:
+        """Return whether the server serves clients now. Called for a client's first frame."""
+        if self.serving:
+            if client.connection is not None:
+                client.connection.received += 1
+            return True
+        self._metrics.counters["cnxn_closed_without_zk_server_running"].add()
+        return False
+
+    def admits(self, request: ConnectRequest) -> bool:
+        """Return whether a client may have the session that it asks for: it needs tokens (processConnectRequest)."""
+        throttle = self.connection_throttle
+        if not throttle.admit(throttle.need(request.session_id), now().elapsed):
+            self._metrics.counters["connection_rejected"].add()
+            return False
+        self._metrics.summaries["connection_token_deficit"].add(throttle.deficit)
+        self._metrics.counters["connection_request_count"].add()
+        self._metrics.counters["connection_revalidate_count"].add(request.session_id != 0)
+        return True
+
+    # -- a turn of the loop ----------------------------------------------------------------------------------------
+
+    def received(self, connection: Connection, data: bytes) -> None:
+        """Take in a part of a client's stream. The replies are sent at the end of this turn."""
+        if not self.serving:
+            return
+        self._metrics.counters["bytes_received_count"].value += len(data)
+        if self._throttle is not None and self._throttle.stalls(self.core.outstanding):
+            self._throttle.hold(connection, data, now().elapsed)
+            if len(self._throttle) > self._settings.outstanding_limit:
+                self.clients[connection].hold(STALLED)
+        else:
+            self._take_in(connection, data)
+
+    def _take_in(self, connection: Connection, data: bytes) -> None:
+        self.core.receive(connection, data, now())
+        if connection.full:
+            self.clients[connection].hold(FULL)
+        self._heard.append(connection)
+        self.end_turn_soon()
+
+    def _free_the_stalled(self, throttle: RequestThrottle) -> None:
+        """Take in the waiting data, in order, while not too many requests are in process."""
+        time = now().elapsed
+        while (part := throttle.free(self.core.outstanding)) is not None:
+            connection = part.connection
+            if throttle.is_stale(part, time):
+                connection.close()
+                self.end_turn_soon()
+                continue
+            connection.throttled = throttle.is_late(part, time)
+            self._take_in(connection, part.data)
+            connection.throttled = False
+            self.clients[connection].release(STALLED)
+
+    def end_turn_soon(self) -> None:
+        """Write the log and send the replies as soon as all data that has arrived is taken in."""
+        if self._turn is None:
+            self._turn = self._loop.call_soon(self._end_turn)
+
+    def _end_turn(self) -> None:
+        self._turn = None
+        records = self.core.take_records()
+        self._gathered += records
+        self.outstanding += len(records)
+        if records and len(self._gathered) < ENOUGH:
+            self.end_turn_soon()  # more writes may follow soon: let them share the fsync
+        else:
+            self._log()
+        self._deliver()
+        if self.outstanding > self._settings.outstanding_limit:
+            self._hold_the_busy()
+        self._heard.clear()
+
+    def _log(self) -> None:
+        """Submit the collected records to the disk."""
+        if self._gathered:
+            records, self._gathered = self._gathered, []
+            self._submit(records)
+
+    def _deliver(self) -> None:
+        """Send the waiting replies and events to all clients."""
+        for connection in self.core.take_spoken():
+            client = self.clients.get(connection)
+            if client is not None:
+                if connection.out:
+                    self.response_sizes.add(size_of_last(connection.out))
+                client.deliver()
+
+    def durable(self, count: int) -> None:
+        """Apply and answer the next `count` transactions, which are now on disk."""
+        self.core.durable(count, now())
+        self.answered(count)
+
+    def answered(self, count: int) -> None:
+        """Send the replies after `count` submitted writes were applied, and continue with the waiting requests."""
+        self.outstanding -= count
+        self._deliver()
+        if self._throttle is not None:
+            self._free_the_stalled(self._throttle)
+        if not self.outstanding and self._settled is not None and not self._settled.done():
+            self._settled.set_result(None)
+        if self._busy and self.outstanding <= self._settings.outstanding_limit:
+            self._release_the_busy()
+
+    def _hold_the_busy(self) -> None:
+        """Pause reading from clients that have requests in process, while there are too many of these."""
+        for connection in self._heard:
+            client = self.clients.get(connection)
+            if client is not None and connection.waiting:
+                self._busy[client] = None
+                client.hold(BUSY)
+
+    def _release_the_busy(self) -> None:
+        for client in self._busy:
+            client.release(BUSY)
+        self._busy.clear()
+
+    # -- time ------------------------------------------------------------------------------------------------------
+
+    def _tick(self) -> None:
+        """End expired sessions and silent connections, and delete unused containers and expired TTL nodes.
+
+        After a pause of this process nothing ends until the next check: what clients have said meanwhile was not read.
+        """
+        time = now()
+        self._has_waited = time.elapsed - self._ticked >= PAUSE and not self._has_waited
+        self._ticked = time.elapsed
+        if not self._has_waited:
+            self.core.tick(time)
+        late = [client for client, limit in self._sessionless.items() if limit <= self._loop.time()]
+        for client in late:
+            del self._sessionless[client]
+            if client.connection is not None and client.connection.session is None:
+                self._metrics.counters["sessionless_connections_expired"].add()
+                client.close()
+        self.end_turn_soon()
+        wait = min(self._settings.tick_time / 1000, LONGEST_TICK)
+        self._ticking = self._loop.call_later(wait, self._tick)
+
+
+def size_of_last(out: list[bytes]) -> int:
+    """The size of the last response without its length field. It is stored in one piece, or as header and body."""
+    if len(out) > 1 and len(out[-2]) == REPLY.size:
+        announced: int = REPLY.unpack(out[-2])[0]
+        if announced == HEADER_SIZE + len(out[-1]):
+            return announced
+    return len(out[-1]) - LENGTH

@@ -1,0 +1,350 @@
+"""A standalone server from start to end: its parts, and the order in which they start and stop.
+
+The order is that of the course: configuration, purge task, statistics, data, network, session tracker, processor chain,
+metrics; then it serves. Each step logs one line. (Apache: ZooKeeperServerMain.java, ZooKeeperServer.startup.)
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AsyncExitStack
+from typing import Any, Protocol
+
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
+from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
+from consensus_lab.zookeeper.serve.configuration.settings import Settings
+from consensus_lab.zookeeper.serve.configuration.value_kinds import NO_METRICS, PROMETHEUS
+from consensus_lab.zookeeper.serve.errors import BrokenError, KerberosError, MissingError, ServeError
+from consensus_lab.zookeeper.serve.monitoring import four_letter
+from consensus_lab.zookeeper.serve.monitoring.admin import AdminServer
+from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
+from consensus_lab.zookeeper.serve.monitoring.http import HttpServer
+from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
+from consensus_lab.zookeeper.serve.monitoring.observation import Observation
+from consensus_lab.zookeeper.serve.monitoring.pauses import PauseMonitor
+from consensus_lab.zookeeper.serve.monitoring.statistics import Statistics
+from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_did
+from consensus_lab.zookeeper.serve.security.jaas import read_users
+from consensus_lab.zookeeper.serve.security.tls import new_context, server_context, with_operators
+from consensus_lab.zookeeper.serve.service import Service, now
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
+from consensus_lab.zookeeper.serve.storage.group_commit import GroupCommit
+from consensus_lab.zookeeper.serve.storage.housekeeping import PurgeTask, SnapshotRule, Snapshots
+from consensus_lab.zookeeper.serve.storage.recovery import Recovered, recover
+from consensus_lab.zookeeper.serve.storage.snapshot_file import restore
+from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.wire.records import ConnectRequest
+
+LOG = logging.getLogger("consensus_lab.serve")
+LARGEST_RESTORE = 1 << 30  # bytes; the largest snapshot that the admin server accepts
+
+
+class Log(Protocol):
+    """Makes records durable: `submit` takes them, and the server is notified when they are durable."""
+
+    def submit(self, records: list[bytes]) -> None: ...
+    def roll(self) -> None: ...
+    def stop(self) -> None: ...
+
+
+class Standalone(Statistics):
+    """A standalone server. `failure` says why it had to stop, if it did."""
+
+    mode: str = "standalone"
+    server_id = 0
+    facts: EnsembleFacts = EnsembleFacts()
+
+    def __init__(self, config: Config) -> None:
+        self.config: Config = config
+        self.settings = config.settings
+        self.folder = DataDir(self.settings.snapshot_dir, self.settings.log_dir)
+        self.metrics = Metrics(shown=self.settings.metrics_class != NO_METRICS)
+        self.failure: ServeError | None = None
+        self.ended = asyncio.Event()
+        self._endings = AsyncExitStack()
+
+    # -- starting --------------------------------------------------------------------------------------------------
+
+    async def start(self) -> None:
+        """Execute all steps of the start. Raises ServeError. Call `stop` afterwards also if this fails."""
+        asyncio.get_running_loop().set_exception_handler(self._broken)
+        self._read_configuration()
+        self._start_purging()
+        self._start_statistics()
+        recovered = self._load_data()
+        self._make_service(recovered)
+        await self._open_network()
+        self._start_sessions()
+        await self._start_processors(recovered)
+        await self._start_metrics()
+        self._serve()
+
+    def _read_configuration(self) -> None:
+        settings = self.settings
+        folders = dict.fromkeys(str(path.parent.absolute()) for path in (settings.snapshot_dir, settings.log_dir))
+        LOG.info("configuration: %s; data in %s", self.config.path or "the embedded default", " and ".join(folders))
+        if self.config.strangers:
+            LOG.warning("configuration: these keys have no effect: %s", ", ".join(self.config.strangers))
+        for remark in (*self.config.remarks, *unknown_providers(self.config)):
+            LOG.warning("configuration: %s", remark)
+        self.users = self._read_users()
+        self.words = four_letter.allowed_words(settings.four_letter_words, read_only_mode=settings.read_only_mode)
+        self.folder.open(autocreate=settings.autocreate_data_dir)
+        self._endings.enter_context(self.folder.locked(LOG.warning))
+        self.folder.sweep()
+
+    def _read_users(self) -> Mapping[str, str] | None:
+        """The passwords of clients, if they can authenticate by SASL."""
+        jaas, section = self.settings.jaas_file, self.settings.jaas_section
+        try:
+            return read_users(jaas, section, self.settings.sasl_super_password) if jaas else None
+        except KerberosError as error:  # clients without SASL are served, as by earlier versions
+            LOG.warning("configuration: %s", error)
+            return {}
+
+    def _start_purging(self) -> None:
+        purging = PurgeTask(self.folder, self.settings, LOG.info)
+        purging.start()
+        self._endings.callback(purging.stop)
+        hours = self.settings.purge_interval / 3_600_000
+        LOG.info("purge task: %s", f"every {hours:g} h" if hours else "none, as autopurge.purgeInterval is 0")
+
+    def _start_statistics(self) -> None:
+        self.begin_statistics()
+        if self.settings.pause_monitor:
+            pauses = PauseMonitor(self.settings, self.metrics)
+            pauses.start()
+            self._endings.callback(pauses.stop)
+        LOG.info("statistics: counted from now on")
+
+    def _load_data(self) -> Recovered:
+        began = time.monotonic()
+        self._snapshots = Snapshots(self.folder, self.settings, self.metrics, LOG.info)
+        self._endings.push_async_callback(self._snapshots.stop)
+        recovered = recover(
+            self.folder,
+            self._new_tree(),
+            LOG.warning,
+            trust_empty=self.settings.trust_empty_snapshot,
+            autocreate=self.settings.autocreate_database,
+            style=self._snapshots.style,
+        )
+        summaries = self.metrics.summaries
+        summaries["dbinittime"].add(int((time.monotonic() - began) * 1000))
+        summaries["startup_snap_load_time"].add(recovered.times.read_snapshot or 0)
+        if recovered.times.first_snapshot is not None:
+            summaries["snapshottime"].add(recovered.times.first_snapshot)
+        if recovered.times.replay is not None:
+            summaries["startup_txns_load_time"].add(recovered.times.replay)
+            summaries["startup_txns_loaded"].add(recovered.replayed)
+        self.metrics.counters["digest_mismatches_count"].add(recovered.database.mismatches)
+        if recovered.snapshot is not None:
+            self._snapshots.note(recovered.snapshot)
+        zxid, nodes = recovered.database.tree.last_processed_zxid, recovered.database.tree.node_count
+        source = recovered.snapshot.name if recovered.snapshot else "no snapshot"
+        LOG.info("data: %d nodes at zxid %#x, from %s and %d transactions", nodes, zxid, source, recovered.replayed)
+        return recovered
+
+    def _new_tree(self) -> DataTree:
+        return DataTree(digests=self.settings.digest_enabled, extended=self.settings.extended_types)
+
+    def _make_service(self, recovered: Recovered) -> None:
+        log = LogFile(
+            self.folder,
+            block=self.settings.prealloc_kb * 1024,
+            limit=self.settings.log_size_limit_kb * 1024,
+            sync=self.settings.force_sync,
+        )
+        self._log = log
+        self._commit = self._make_log(log)
+        self._rule = SnapshotRule(self.settings.snap_count, self.settings.snap_size_limit_kb * 1024)
+        self.database = recovered.database
+        self.service = Service(self._new_core, self.settings, self.metrics, self._submit, self.users)
+        self.service.word = self._word
+        self.observation = Observation(self.metrics, self.service)
+        self.observation.watch(self.service.core)
+        self._endings.push_async_callback(self._end_requests)
+
+    def _make_log(self, log: LogFile) -> Log:
+        """Create the part that makes writes durable: here one disk, in an ensemble a quorum of disks."""
+        return GroupCommit(log, self._durable, self.fail, self.settings.max_batch_size)
+
+    def _new_core(self, admit: Callable[[ConnectRequest], bool]) -> Server:
+        audit = audit_log() if self.settings.audit else None
+        return Server(self.database, core_settings(self.config), now(), admit, audit)
+
+    async def _open_network(self) -> None:
+        settings = self.settings
+        self.ports = []
+        for port, address, secure in (
+            (settings.client_port, settings.client_port_address, False),
+            (settings.secure_client_port, settings.secure_client_port_address, True),
+        ):
+            if port is None:
+                continue
+            opened = ClientPort(self.service, secure=secure, keep_alive=settings.keep_alive)
+            tls = server_context(self.config) if secure or settings.port_unification else None
+            if tls is not None:
+                self.handshakes.watch(tls)
+            backlog = settings.listen_backlog if settings.listen_backlog > 0 else 50
+            await opened.listen(address, port, backlog, tls)
+            self.ports.append(opened)
+            name = "secure client port" if secure else "client port"
+            LOG.info("network: %s %d on %s", name, opened.port, address or "every address")
+        if not self.ports:
+            LOG.warning("network: neither clientPort nor secureClientPort is set, so no client can connect")
+
+    def _start_sessions(self) -> None:
+        LOG.info("session tracker: %d sessions, a tick of %d ms", len(self.database.sessions), self.settings.tick_time)
+
+    async def _start_processors(self, recovered: Recovered) -> None:
+        LOG.info("processors: PrepRequestProcessor, SyncRequestProcessor, FinalRequestProcessor")
+        if recovered.replayed or recovered.snapshot is None:
+            self._snapshots.begin(self.database)
+        if recovered.replayed > self.settings.snap_count:  # no snapshot was finished for a long time: wait for this one
+            await self._snapshots.settle()
+
+    async def _start_metrics(self) -> None:
+        self.register_gauges()
+        if self.settings.admin:
+            await self._start_admin_server(self.settings)
+        if self.settings.metrics_class == PROMETHEUS:
+            try:
+                from consensus_lab.zookeeper.serve.monitoring.prometheus import MetricsPage
+            except ImportError as error:
+                raise MissingError("PrometheusMetricsProvider", "prometheus-client", "metrics") from error
+            shown = MetricsPage(self.metrics, of_process=self.settings.metrics_of_process)
+            self._endings.callback(shown.stop)
+            page = HttpServer("metricsProvider.httpPort", shown.handle)
+            self._endings.push_async_callback(page.stop)
+            self.metrics_port = await page.start(self.settings.metrics_address, self.settings.metrics_port)
+            LOG.info("metrics: http://%s:%d/metrics", self.settings.metrics_address, self.metrics_port)
+        else:
+            LOG.info("metrics: available from the word mntr and the admin server")
+
+    async def _start_admin_server(self, settings: Settings) -> None:
+        admin = HttpServer("admin.serverPort", AdminServer(self).handle, longest_body=LARGEST_RESTORE)
+        self._endings.push_async_callback(admin.stop)
+        https = settings.admin_https or settings.admin_port_unification
+        tls = new_context(self.config, with_operators(settings)) if https else None
+        plain = not settings.admin_https
+        self.admin_port = await admin.start(settings.admin_address, settings.admin_port, tls=tls, plain=plain)
+        scheme = "http" if plain else "https"
+        LOG.info("admin server: %s://%s:%d%s", scheme, settings.admin_address, self.admin_port, settings.admin_url)
+
+    def _serve(self) -> None:
+        self.service.start()
+        LOG.info("serving")
+        if self.settings.audit:
+            server_did("serverStart", "success")
+            self._endings.callback(server_did, "serverStop", "invoked")
+
+    @property
+    def membership(self) -> str:
+        """The last lines of the word ``conf`` for a member of an ensemble."""
+        return ""
+
+    def configuration_of_ensemble(self) -> Iterable[tuple[str, object]]:
+        """The additional lines of the word ``conf`` for a member of an ensemble."""
+        return ()
+
+    # -- serving ---------------------------------------------------------------------------------------------------
+
+    @property
+    def serving(self) -> bool:
+        """Return whether the server serves clients now."""
+        return self.service.serving and self.failure is None
+
+    @property
+    def read_only(self) -> bool:
+        """Return whether the server can only read now, because its ensemble has no quorum."""
+        return self.mode == "read-only"
+
+    @property
+    def running(self) -> bool:
+        """Return whether the server handles requests now. A leader may leave its clients to the other servers."""
+        return self.service.running and self.failure is None
+
+    def _submit(self, records: list[bytes]) -> None:
+        """Submit transactions to the log. If the log has grown enough, begin a new file and a snapshot."""
+        self._commit.submit(records)
+        self.observation.submitted(len(records))
+        self.note_digests(records)
+        if self._rule.is_due(len(records), sum(map(len, records))):
+            self._rule.begin()
+            self._commit.roll()
+            self._snapshots.begin(self.database)
+
+    def _durable(self, count: int, written: int) -> None:
+        if self.failure is None:
+            took = self._log.last_sync_ms
+            if took > self.settings.fsync_warning:
+                self.slow_syncs += 1
+                LOG.warning("fsync-ing the write ahead log took %d ms, for which every write waits", took)
+            self.observation.fsynced(count, took)
+            self.observation.durable(count, took)
+            self.service.durable(count)
+
+    def _word(self, client: Client, word: bytes, rest: bytes) -> bytes | None:
+        return four_letter.answer(self, client, word, rest)
+
+    def _broken(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        """Handle an exception that no code awaited. Network errors are harmless; a bug stops the server."""
+        error = context.get("exception")
+        if error is None or isinstance(error, OSError):
+            LOG.debug("%s", context["message"])
+        elif self.failure is None:
+            LOG.error("%s", context["message"], exc_info=error)
+            self.fail(BrokenError(f"internal error: {type(error).__name__}: {error}"))
+
+    def fail(self, error: ServeError) -> None:
+        """Stop serving at once. Nothing more is acknowledged."""
+        LOG.error("stopping: %s", error)
+        self.metrics.counters["unrecoverable_error_count"].add()
+        self.failure = error
+        self.ended.set()
+
+    async def restore(self, snapshot: bytes) -> int:
+        """Replace the database by a snapshot. Returns the last zxid; new zxids continue after it. Raises SnapshotError.
+
+        Apache's server loses the restored state at a restart. Here the snapshot is on disk before any client is served.
+        """
+        began = time.monotonic()
+        database = restore(snapshot, 0, self._new_tree())
+        await self.service.settle()
+        for port in self.ports:
+            port.hang_up()
+        database.tree.last_processed_zxid = max(self.zxid, database.digest_from_zxid)
+        self._commit.roll()
+        await self._snapshots.take(database)
+        self._rule.begin()
+        self.database = database
+        self.observation.settle()
+        self.service.core = self._new_core(self.service.admits)
+        self.observation.watch(self.service.core)
+        self.service.start()
+        self.metrics.summaries["restore_time"].add(int((time.monotonic() - began) * 1000))
+        LOG.info("restored: %d nodes at zxid %#x", self.tree.node_count, self.zxid)
+        return self.zxid
+
+    # -- stopping --------------------------------------------------------------------------------------------------
+
+    async def stop(self) -> None:
+        """Stop all parts that were started, the last one first."""
+        await self._endings.aclose()
+        LOG.info("ended%s", f": {self.failure}" if self.failure else "")
+
+    async def _end_requests(self) -> None:
+        """Accept no more requests, write the log, send the replies and close the connections."""
+        self.service.stop()
+        self._commit.stop()
+        await asyncio.sleep(0)  # let the loop handle the durable transactions and send their replies
+        for port in self.ports:
+            await port.stop()
+        LOG.info("network and log: closed")

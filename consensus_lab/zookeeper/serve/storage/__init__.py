@@ -1,0 +1,1 @@
+"""The data folder of a server: its transaction log, its snapshots, and how it starts from them."""

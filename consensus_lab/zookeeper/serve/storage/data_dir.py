@@ -1,0 +1,192 @@
+"""The data directory: its files, the zxids in their names, and the purging of old ones.
+
+    dataDir/version-2/snapshot.HEX[.gz|.snappy]     HEX: the last zxid applied when the snapshot began
+    dataLogDir/version-2/log.HEX                    HEX: the zxid of its first transaction
+    dataLogDir/initialize                           an empty file: this server is new and rightly has no data
+
+Other modules read and write the contents of the files. (Apache: FileTxnSnapLog.java, Util.java, PurgeTxnLog.java.)
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from consensus_lab.zookeeper.serve.errors import DataDirError, DiskError
+
+LOG = re.compile(r"log\.([0-9a-f]{1,16})")
+SNAPSHOT = re.compile(r"snapshot\.([0-9a-f]{1,16})(\.gz|\.snappy)?")
+LOCK = "serving.lock"
+UNFINISHED = re.compile(r"\.snapshot\.[0-9a-f]{1,16}(\.gz|\.snappy)?(\.\d+)?\.tmp")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class NamedFile:
+    """A file with a zxid in its name."""
+
+    zxid: int
+    path: Path
+
+
+@dataclass(frozen=True, slots=True)
+class DataDir:
+    """The two folders of one server, which may be the same folder."""
+
+    snapshot_dir: Path
+    log_dir: Path
+
+    def open(self, *, autocreate: bool = True) -> None:
+        """Create missing folders, and check that each holds the right kind of files. Raises DataDirError."""
+        for folder in (self.log_dir, self.snapshot_dir):
+            make_folder(folder, autocreate)
+        if self.log_dir != self.snapshot_dir:
+            refuse_kind(self.log_dir, SNAPSHOT, "the folder of logs holds snapshots")
+            refuse_kind(self.snapshot_dir, LOG, "the folder of snapshots holds logs")
+
+    def sweep(self) -> None:
+        """Delete unfinished snapshots. No other process may be writing one."""
+        for leftover in self.snapshot_dir.iterdir():
+            if UNFINISHED.fullmatch(leftover.name):
+                leftover.unlink(missing_ok=True)
+
+    @property
+    def mark_of_the_new(self) -> Path:
+        """The file that declares this server as new (bin/zkServer-initialize.sh)."""
+        return self.log_dir.parent / "initialize"
+
+    def is_declared_new(self) -> bool:
+        """Return whether that file exists, and delete it: it counts only once."""
+        declared = self.mark_of_the_new.exists()
+        self.mark_of_the_new.unlink(missing_ok=True)
+        return declared
+
+    def logs(self) -> list[NamedFile]:
+        """All logs, the oldest first."""
+        return named(self.log_dir, LOG)
+
+    def snapshots(self) -> list[NamedFile]:
+        """All snapshots, the newest first."""
+        return named(self.snapshot_dir, SNAPSHOT)[::-1]
+
+    def logs_after(self, zxid: int) -> list[NamedFile]:
+        """The logs that may hold transactions after this zxid. The first of them begins at or before it."""
+        logs = self.logs()
+        first = max((log.zxid for log in logs if log.zxid <= zxid), default=0)
+        return [log for log in logs if log.zxid >= first]
+
+    def log_named(self, zxid: int) -> Path:
+        return self.log_dir / f"log.{zxid:x}"
+
+    def snapshot_named(self, zxid: int, suffix: str = "") -> Path:
+        return self.snapshot_dir / f"snapshot.{zxid:x}{suffix}"
+
+    def purge(self, oldest_kept: int) -> list[Path]:
+        """Delete all files that are not needed if the snapshot of `oldest_kept` is kept. Return their paths."""
+        needed = {log.path for log in self.logs_after(oldest_kept)}
+        old = [file.path for file in self.logs() + self.snapshots() if file.zxid < oldest_kept]
+        gone = [path for path in old if path not in needed]
+        for path in gone:
+            path.unlink(missing_ok=True)
+        return gone
+
+    @contextmanager
+    def locked(self, warn: Callable[[str], None] = lambda sentence: None) -> Iterator[None]:
+        """Lock both folders against other servers of this project. Raises DataDirError if one of them is in use.
+
+        On a file system without locks this only warns: Apache's server locks nothing, and works there.
+        """
+        with ExitStack() as stack:
+            for folder in dict.fromkeys((self.log_dir, self.snapshot_dir)):
+                descriptor = lock(folder, warn)
+                if descriptor is not None:
+                    stack.callback(os.close, descriptor)
+            yield
+
+
+def lock(folder: Path, warn: Callable[[str], None]) -> int | None:
+    """Lock a folder. Return the open descriptor that holds the lock, or None if the file system has no locks.
+
+    NFS locks only files that are open for writing (flock(2)), so if the folder itself cannot be locked, a file in it
+    is. Raises DataDirError if another server holds the lock.
+    """
+    problem: OSError | None = None
+    for path, flags in ((folder, os.O_RDONLY | os.O_DIRECTORY), (folder / LOCK, os.O_RDWR | os.O_CREAT)):
+        descriptor = None
+        try:
+            descriptor = os.open(path, flags, 0o644)
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return descriptor
+        except OSError as error:
+            if descriptor is not None:
+                os.close(descriptor)
+            if isinstance(error, BlockingIOError):
+                raise DataDirError(f"{folder}: another server is using this folder") from None
+            problem = error
+    warn(f"{folder}: this file system has no locks ({problem}); make sure that no other server uses the folder")
+    return None
+
+
+def make_folder(folder: Path, autocreate: bool) -> None:
+    """Create the folder if it is missing, and check that it can be written to. Raises DataDirError.
+
+    A new folder survives a power failure only if its parent is synced, so this syncs the parent of each new one.
+    """
+    if not folder.is_dir():
+        if not autocreate:
+            raise DataDirError(f"{folder}: this folder does not exist, and zookeeper.datadir.autocreate is false")
+        missing = [path for path in (folder, *folder.parents) if not path.exists()]
+        try:
+            folder.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise DataDirError(f"{folder}: cannot create this folder: {error.strerror}") from error
+        for path in missing:
+            sync_folder(path.parent)
+    if not os.access(folder, os.W_OK | os.X_OK):
+        raise DataDirError(f"{folder}: cannot write to this folder")
+
+
+def refuse_kind(folder: Path, kind: re.Pattern[str], sentence: str) -> None:
+    if named(folder, kind):
+        raise DataDirError(f"{folder}: {sentence}; have dataDir and dataLogDir changed?")
+
+
+def named(folder: Path, kind: re.Pattern[str]) -> list[NamedFile]:
+    """The files of one kind, sorted by the zxid in their names."""
+    matches = ((kind.fullmatch(path.name), path) for path in folder.iterdir())
+    return sorted(NamedFile(int(match[1], 16), path) for match, path in matches if match)
+
+
+def zxid_of(snapshot: Path) -> int:
+    """The zxid in the name of a snapshot."""
+    return int(snapshot.name.split(".")[1], 16)
+
+
+def sync_folder(folder: Path) -> None:
+    """Make new and changed names in a folder durable. Raises DiskError."""
+    sync_file(folder)
+
+
+def sync_file(path: Path) -> None:
+    """Make all that was written to a file durable, also by other processes. Raises DiskError."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        raise DiskError(f"{path}: {error.strerror}") from error
+
+
+def size_of(folder: Path) -> int:
+    """The total size of the files in a folder, in bytes (ZooKeeperServer.dirSize)."""
+    total = 0
+    for path in folder.iterdir():
+        with suppress(FileNotFoundError):  # a finished snapshot gets its name, and old files are purged, meanwhile
+            total += path.stat().st_size if path.is_file() else 0
+    return total

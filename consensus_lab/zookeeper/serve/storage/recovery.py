@@ -1,0 +1,163 @@
+"""Restores a server's state at startup: reads the newest complete snapshot, and replays the log over it.
+
+If a log file ends too early, Apache's server continues with the next file. Here a transaction that is missing between
+two others is an error, and the server does not start, because the transaction may have been acknowledged. The same
+holds for a transaction of which only the snapshot contains a part. (Apache: FileTxnSnapLog.java.)
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.txn_log_format import HEADER, Entry, LogError, entries
+from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.serve.errors import DamagedError
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, NamedFile, sync_file, sync_folder
+from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, Style, restore_newest, write_snapshot
+from consensus_lab.zookeeper.wire.jute import JuteError
+
+EPOCH = 32  # a zxid's upper bits are the epoch: each new leader starts one, and counts its zxids from the start
+
+
+@dataclass(frozen=True, slots=True)
+class Times:
+    """The ms for reading the snapshot, writing the first snapshot, and replaying the log. None: not done."""
+
+    read_snapshot: int | None = None
+    first_snapshot: int | None = None
+    replay: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Recovered:
+    """The restored database, and its sources."""
+
+    database: Database
+    snapshot: Path | None
+    replayed: int  # transactions
+    times: Times
+
+
+def recover(
+    folder: DataDir,
+    tree: DataTree,
+    warn: Callable[[str], None],
+    *,
+    trust_empty: bool = False,
+    autocreate: bool = True,
+    style: Style = PLAIN,
+) -> Recovered:
+    """Read the data directory into `tree`. An empty one gets its first snapshot. Raises DamagedError.
+
+    Without `autocreate` an empty directory is allowed only if the server is declared new. Otherwise its disk may have
+    been lost.
+    """
+    may_be_new = folder.is_declared_new() or autocreate
+    began = time.monotonic()
+    found = restore_newest(folder, tree, warn)
+    if found is None:
+        if not may_be_new and not folder.logs():
+            raise DamagedError(
+                f"{folder.snapshot_dir}: there is no data, and db.autocreate is false; if this server is new, create "
+                f"an empty file {folder.mark_of_the_new}"
+            )
+        return start_afresh(folder, tree, warn, trust_empty=trust_empty, style=style)
+    file, database = found
+    read = since(began)
+    began = time.monotonic()
+    sync_found(folder, file)
+    replayed = replay(folder, database)
+    times = Times(read_snapshot=read, replay=since(began))
+    if database.digest_from_zxid > tree.last_processed_zxid:
+        lost = f"{tree.last_processed_zxid + 1:#x} to {database.digest_from_zxid:#x}"
+        raise DamagedError(
+            f"{folder.log_dir}: the transactions {lost} are missing, and {file.path} has only a part of them"
+        )
+    if database.mismatches:
+        warn(f"{folder.log_dir}: {database.mismatches} digests in the log differ from those of the replayed tree")
+    return Recovered(database, file.path, replayed, times)
+
+
+def sync_found(folder: DataDir, snapshot: NamedFile) -> None:
+    """Make durable what is about to be read. Raises DiskError.
+
+    The last server may have been killed between a write and its fsync. What it wrote is in the kernel's memory only,
+    and this server will serve it to clients, and tell a leader that it has it.
+    """
+    for path in (snapshot.path, *(log.path for log in folder.logs_after(snapshot.zxid))):
+        sync_file(path)
+    for directory in dict.fromkeys((folder.snapshot_dir, folder.log_dir)):
+        sync_folder(directory)
+
+
+def start_afresh(
+    folder: DataDir, tree: DataTree, warn: Callable[[str], None], *, trust_empty: bool, style: Style
+) -> Recovered:
+    """Start without a snapshot, as a new server does. Raises DamagedError if there are transactions in the log."""
+    database = Database(tree)
+    began = time.monotonic()
+    if next(transactions(folder, 0), None) is None:
+        path = write_snapshot(folder, database, style)
+        return Recovered(database, path, 0, Times(first_snapshot=since(began)))
+    if not trust_empty:
+        raise DamagedError(
+            f"{folder.snapshot_dir}: there is no snapshot, but {folder.log_dir} holds transactions, so a snapshot was "
+            "lost; to replay the log without it, as after an upgrade from before 3.5, set snapshot.trust.empty=true"
+        )
+    warn(f"{folder.snapshot_dir}: there is no snapshot; the whole log is replayed")
+    replayed = replay(folder, database)
+    return Recovered(database, None, replayed, Times(replay=since(began)))
+
+
+def since(began: float) -> int:
+    """The ms since `began`."""
+    return int((time.monotonic() - began) * 1000)
+
+
+def replay(folder: DataDir, database: Database) -> int:
+    """Apply every transaction after the snapshot's last one. Returns their number."""
+    count = 0
+    for log, found in transactions(folder, database.tree.last_processed_zxid):
+        try:
+            logged = decode_txn(found.body)
+            database.replay(*logged)
+        except JuteError as error:
+            raise DamagedError(f"{log.path}: the transaction {found.zxid:#x} cannot be read: {error}") from error
+        count += 1
+    return count
+
+
+def transactions(folder: DataDir, after: int) -> Iterator[tuple[NamedFile, Entry]]:
+    """Yield the transactions after a zxid, each with its file. Raises DamagedError if one is damaged or missing."""
+    last = after
+    logs = folder.logs_after(after)
+    for log in logs:
+        for found in read_log(log, is_last=log is logs[-1]):
+            if found.zxid <= last:
+                continue
+            if last and found.zxid != last + 1 and found.zxid >> EPOCH == last >> EPOCH:
+                lost = f"{last + 1:#x} to {found.zxid - 1:#x}"
+                raise DamagedError(f"{log.path}: the transactions {lost} are missing before it")
+            last = found.zxid
+            yield log, found
+
+
+def read_log(log: NamedFile, *, is_last: bool) -> Iterator[Entry]:
+    """Return the entries of one file.
+
+    If the server died just after it had created the last one, that is empty, or full of zeros after a power failure:
+    the size of a file may be on the disk before its content. Nothing in it was acknowledged, so delete it.
+    """
+    data = log.path.read_bytes()  # no mmap: on a full tmpfs, a hole in the file would end us by SIGBUS
+    if is_last and not any(data[: len(HEADER)]):
+        log.path.unlink()
+        return
+    try:
+        yield from entries(memoryview(data))
+    except LogError as error:
+        raise DamagedError(f"{log.path}: at byte {error.offset}: {error}") from error

@@ -1,0 +1,77 @@
+"""Snappy compression in snappy-java's format: a header, then blocks, each compressed separately after its length.
+
+Needs the package cramjam from the extra `snappy`. (Apache: SnapStream.java; org.xerial.snappy, SnappyOutputStream.)
+"""
+
+from __future__ import annotations
+
+import struct
+from pathlib import Path
+from types import TracebackType
+
+from consensus_lab.zookeeper.core.snapshot import SnapshotError
+from consensus_lab.zookeeper.serve.errors import MissingError
+
+MAGIC = b"\x82SNAPPY\0"
+HEADER = MAGIC + struct.pack(">ii", 1, 1)  # the format's version, and the oldest version that can read it
+BLOCK = 32 * 1024  # bytes, before compression
+
+
+def require() -> None:
+    """Raise MissingError if snappy is not installed."""
+    try:
+        import cramjam  # noqa: F401
+    except ImportError as error:
+        raise MissingError("snapshot.compression.method=snappy", "cramjam", "snappy") from error
+
+
+class SnappyFile:
+    """A file for writing, compressed block by block."""
+
+    def __init__(self, path: Path) -> None:
+        self._file = path.open("wb")
+        self._file.write(HEADER)
+        self._rest = bytearray()
+
+    def __enter__(self) -> SnappyFile:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._write_block(bytes(self._rest))
+        self._file.close()
+
+    def write(self, data: bytes) -> int:
+        """Write more bytes. Raises OSError."""
+        self._rest += data
+        while len(self._rest) >= BLOCK:
+            self._write_block(bytes(self._rest[:BLOCK]))
+            del self._rest[:BLOCK]
+        return len(data)
+
+    def _write_block(self, block: bytes) -> None:
+        import cramjam
+
+        if block:
+            packed = bytes(cramjam.snappy.compress_raw(block))
+            self._file.write(struct.pack(">i", len(packed)) + packed)
+
+
+def unpacked(data: bytes) -> bytes:
+    """Decompress a whole file. Raises SnapshotError."""
+    try:
+        import cramjam
+    except ImportError:
+        raise SnapshotError(0, str(MissingError("it is compressed with snappy, which", "cramjam", "snappy"))) from None
+    blocks, at = [], len(HEADER)
+    while at < len(data):
+        length = int.from_bytes(data[at : at + 4], "big")
+        block, at = data[at + 4 : at + 4 + length], at + 4 + length
+        if len(block) < length:
+            raise SnapshotError(at, f"a block of {length} bytes is cut off after {len(block)}")
+        try:
+            blocks.append(bytes(cramjam.snappy.decompress_raw(block)))
+        except cramjam.DecompressionError as error:
+            raise SnapshotError(at, f"a block cannot be unpacked: {error}") from error
+    return b"".join(blocks)

@@ -1,0 +1,192 @@
+"""Reads the newest complete snapshot from disk, and writes snapshots while the server runs.
+
+A snapshot is written under a temporary name and renamed when it is durable. So a snapshot that a crash cut off is never
+taken for a complete one, and never causes older ones to be deleted. (Apache: FileSnap.java, SnapStream.java. Apache
+writes in place, and recognizes a complete snapshot by its last bytes.)
+
+A forked child writes it, so it shows the tree at one moment. Apache's snapshots are fuzzy: the tree changes while they
+are written. This module reads both kinds.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import os
+import zlib
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO
+
+from consensus_lab.net.journal import datasync
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.core.snapshot import (
+    LAST_BYTES,
+    Closing,
+    Digest,
+    SnapshotError,
+    SnapshotReader,
+    chunks,
+)
+from consensus_lab.zookeeper.serve.errors import DamagedError
+from consensus_lab.zookeeper.serve.storage import snappy
+from consensus_lab.zookeeper.serve.storage.child import in_child
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, NamedFile, sync_folder
+
+ATTEMPTS = 100  # the number of snapshots that are tried, as with Apache
+MOST_WAITING = 1024 * 1024  # bytes of a snapshot not yet on disk: the log's next fsync might have to wait for them
+MAGIC = {".gz": b"\x1f\x8b", ".snappy": snappy.MAGIC}
+"""The first bytes of compressed snapshots."""
+
+
+# -- reading -----------------------------------------------------------------------------------------------------------
+
+
+def restore_newest(folder: DataDir, tree: DataTree, warn: Callable[[str], None]) -> tuple[NamedFile, Database] | None:
+    """Read the newest complete snapshot into `tree`. Returns its file and database, or None without a snapshot.
+
+    Raises DamagedError if there are snapshots but none can be read.
+    """
+    candidates = [file for file in folder.snapshots() if looks_whole(file.path)][:ATTEMPTS]
+    for file in candidates:
+        try:
+            return file, restore(contents(file.path), file.zxid, tree)
+        except (SnapshotError, OSError, EOFError, zlib.error) as error:
+            warn(f"{file.path} is skipped: {error}")
+    if candidates:
+        raise DamagedError(f"{folder.snapshot_dir}: none of the snapshots can be read")
+    return None
+
+
+def looks_whole(path: Path) -> bool:
+    """Return whether a snapshot ends like a complete one, or is compressed (SnapStream.isValidSnapshot)."""
+    with path.open("rb") as file:
+        if path.suffix in MAGIC:
+            return file.read(len(MAGIC[path.suffix])) == MAGIC[path.suffix]
+        if os.fstat(file.fileno()).st_size < 2 * len(LAST_BYTES):
+            return False
+        file.seek(-len(LAST_BYTES), os.SEEK_END)
+        return file.read() == LAST_BYTES
+
+
+def contents(path: Path) -> bytes:
+    """Read the bytes of a snapshot, and decompress them if necessary."""
+    if path.suffix == ".snappy":
+        return snappy.unpacked(path.read_bytes())
+    if path.suffix == ".gz":
+        with gzip.open(path, "rb") as file:
+            return file.read()
+    return path.read_bytes()
+
+
+def restore(data: bytes, zxid: int, tree: DataTree) -> Database:
+    """Replace the contents of `tree` by a snapshot whose name has this zxid. Raises SnapshotError."""
+    reader = SnapshotReader(data)
+    tree.clear()
+    for number, acl in reader.lists.items():
+        tree.acls.restore(number, acl)
+    for path, content, number, stat in reader.nodes():
+        try:
+            tree.restore(path, DataNode.restored(content, number, stat))
+        except KeyError:
+            raise SnapshotError(0, f"the node {path} comes before its parent") from None
+    digest, _ = reader.finish()
+    tree.restored()
+    tree.last_processed_zxid = zxid
+    database = Database(tree, reader.sessions)
+    if digest is not None:
+        database.digest_from_zxid = digest.zxid
+    return database
+
+
+# -- writing -----------------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Style:
+    """The format of new snapshots: the suffix for compression, and the parts after the first checksum."""
+
+    suffix: str = ""
+    digest: bool = True
+    last_zxid: bool = True
+
+
+PLAIN = Style()
+"""Apache's default format."""
+
+
+def pieces(database: Database, style: Style) -> Iterator[bytes]:
+    """Yield the parts of a snapshot. The database must not change meanwhile."""
+    tree = database.tree
+    zxid = tree.last_processed_zxid
+    closing: Closing = Digest(zxid, VERSION, tree.digest) if style.digest else None, zxid if style.last_zxid else None
+    nodes = ((path, node.data, node.acl, node) for path, node in tree.in_order())
+    return chunks(database.sessions, tree.acls.lists, nodes, lambda: closing)
+
+
+def write_snapshot(folder: DataDir, database: Database, style: Style = PLAIN) -> Path:
+    """Write a snapshot in this process. Returns its path."""
+    target = folder.snapshot_named(database.tree.last_processed_zxid, style.suffix)
+    temporary = unfinished(target)
+    write(temporary, database, style)
+    return finish(temporary, target)
+
+
+async def write_beside(folder: DataDir, database: Database, zxid: int, style: Style, thread: Executor) -> Path:
+    """Write a snapshot of the current database, as of `zxid`, while the server runs. Returns its path; raises OSError.
+
+    Only the server renames it. So if the server is killed, a child that is still writing does no harm.
+    """
+    target = folder.snapshot_named(zxid, style.suffix)
+    temporary = unfinished(target)
+
+    def work() -> None:
+        database.tree.last_processed_zxid = zxid  # only the child sees this
+        write(temporary, database, style)
+
+    try:
+        await in_child(work, thread)
+        return await asyncio.get_running_loop().run_in_executor(thread, finish, temporary, target)
+    except BaseException:
+        temporary.unlink(missing_ok=True)
+        raise
+
+
+def write(path: Path, database: Database, style: Style) -> None:
+    """Write a database into a file, and nearly all of it to the disk. The database must not change meanwhile."""
+    with opened(path) as file, path.open("rb") as written:
+        waiting = 0
+        for piece in pieces(database, style):
+            file.write(piece)
+            waiting += len(piece)
+            if waiting > MOST_WAITING:
+                datasync(written.fileno())
+                waiting = 0
+
+
+def unfinished(target: Path) -> Path:
+    """The temporary name of a snapshot while this process, or its child, writes it."""
+    return target.with_name(f".{target.name}.{os.getpid()}.tmp")
+
+
+def opened(path: Path) -> IO[bytes] | gzip.GzipFile | snappy.SnappyFile:
+    """Open a file for writing, compressed if its name has the suffix for that."""
+    if ".snappy" in path.suffixes:
+        return snappy.SnappyFile(path)
+    if ".gz" in path.suffixes:
+        return gzip.open(path, "wb", compresslevel=6)
+    return path.open("wb")
+
+
+def finish(temporary: Path, target: Path) -> Path:
+    """Make a written snapshot durable, and then rename it."""
+    with temporary.open("r+b") as file:
+        os.fsync(file.fileno())
+    temporary.rename(target)
+    sync_folder(target.parent)
+    return target

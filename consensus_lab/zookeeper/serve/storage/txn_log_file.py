@@ -1,0 +1,103 @@
+"""The transaction log on disk: appends batches, preallocates zeros, rolls to new files, and truncates the log.
+
+A single thread writes it (`group_commit.py`). A failed fsync is never tried again: the kernel may have dropped the
+pages, and would then report success (Rebello et al., 2020). This module does not depend on the meaning of the
+transactions.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from time import monotonic
+
+from consensus_lab.net.journal import datasync
+from consensus_lab.zookeeper.core.txn_log_format import HEADER, end_of, entry, padded_size, zxid_of
+from consensus_lab.zookeeper.serve.errors import DiskError
+from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
+
+
+class LogFile:
+    """The log that is being written. Each file is created for its first transaction, and named after its zxid."""
+
+    def __init__(self, folder: DataDir, *, block: int = 65_536 * 1024, limit: int = -1, sync: bool = True) -> None:
+        self._folder = folder
+        self._block = block  # bytes of zeros that are preallocated at a time
+        self._limit = limit  # bytes; after that a new file begins; 0 or less: no limit
+        self._sync = sync
+        self._file = -1
+        self._position = 0
+        self._size = 0
+        self.last_sync_ms = 0.0
+
+    def append(self, bodies: Sequence[bytes]) -> int:
+        """Make these transactions durable with one write and one fsync. Returns the bytes written; raises DiskError."""
+        try:
+            if self._file < 0:
+                self._begin(zxid_of(bodies[0]))
+            data = entry(*bodies)
+            self._lay_zeros()
+            self._write(data)
+            self._make_durable()
+        except OSError as error:
+            raise DiskError(f"{self._folder.log_dir}: cannot write the log: {error.strerror}") from error
+        if 0 < self._limit < self._position:
+            self.roll()
+        return len(data)
+
+    def roll(self) -> None:
+        """Close the file. The next transaction begins a new one."""
+        if self._file >= 0:
+            os.close(self._file)
+            self._file = -1
+
+    close = roll
+
+    def _begin(self, zxid: int) -> None:
+        """Create a file with only a header.
+
+        An old file with this name is overwritten: its transactions were never acknowledged.
+        """
+        path = self._folder.log_named(zxid)
+        self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
+        self._position = self._size = 0
+        self._write(HEADER)
+        self._size = self._position
+        sync_folder(self._folder.log_dir)
+
+    def _lay_zeros(self) -> None:
+        """Preallocate zeros: an fsync is faster if the file size does not change.
+
+        The zeros may be sparse, as with Apache.
+        """
+        size = padded_size(self._position, self._size, self._block)
+        if size != self._size:
+            os.ftruncate(self._file, size)
+            self._size = size
+
+    def _write(self, data: bytes) -> None:
+        written = os.pwrite(self._file, data, self._position)
+        while written < len(data):  # a signal interrupted the write, or the disk is full and the next write raises
+            written += os.pwrite(self._file, data[written:], self._position + written)
+        self._position += len(data)
+
+    def _make_durable(self) -> None:
+        began = monotonic()
+        if self._sync:
+            datasync(self._file)
+        self.last_sync_ms = (monotonic() - began) * 1000
+
+
+def truncate(folder: DataDir, zxid: int) -> None:
+    """Delete all transactions after `zxid`. A leader asks for this (TRUNC) if they were never committed.
+
+    The last file goes first. So if a crash interrupts this, the log is shorter, and has no gap.
+    """
+    first, *later = folder.logs_after(zxid)
+    for log in reversed(later):
+        log.path.unlink()
+        sync_folder(folder.log_dir)
+    data = first.path.read_bytes()
+    with open(first.path, "r+b") as file:
+        file.truncate(end_of(data, zxid))
+        os.fsync(file.fileno())

@@ -1,0 +1,240 @@
+"""The commands about nodes and watches, each under the usage line of zkCli."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import suppress
+from typing import Any
+
+from rich.text import Text
+from rich.tree import Tree
+
+from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.zookeeper.client import (
+    AddWatchMode,
+    CreateMode,
+    NoNodeError,
+    WatchedEvent,
+    WatcherType,
+    ZooKeeper,
+)
+from consensus_lab.zookeeper.core.acl_text import read_acl
+from consensus_lab.zookeeper.quorum.membership import read_text
+from consensus_lab.zookeeper.shell import text
+from consensus_lab.zookeeper.shell.usage import Given, Usage
+from consensus_lab.zookeeper.wire.paths import CONFIG, ROOT
+
+Print = Callable[[Any], None]
+Run = Callable[["Context", Given], Awaitable[None]]
+
+
+class Context:
+    """The context of a command: the client, the output, and the function that a watch calls."""
+
+    def __init__(self, zk: ZooKeeper, show: Print) -> None:
+        self.zk = zk
+        self.show = show
+        self.shows_watches = True
+
+    def watch(self, event: WatchedEvent) -> None:
+        """Print a watch event."""
+        if self.shows_watches:
+            self.show(text.event_line(event))
+
+    def show_stat(self, stat: Any) -> None:
+        for line in text.stat_lines(stat):
+            self.show(line)
+
+
+COMMANDS: dict[str, tuple[Usage, str, Run]] = {}
+"""The commands by name, with their usage, help text and function."""
+
+
+def command(usage: str) -> Callable[[Run], Run]:
+    """Register a function as a command with this usage line. Its docstring is the help text."""
+
+    def add(run: Run) -> Run:
+        taken = Usage(usage)
+        COMMANDS[taken.name] = taken, (run.__doc__ or "").strip(), run
+        return run
+
+    return add
+
+
+@command("ls [-s] [-w] [-R] path")
+async def ls(context: Context, given: Given) -> None:
+    """List the children of a node; -s: and its stat; -w: watch them; -R: everything below."""
+    if given.has("R"):
+        async for path, _ in walk(context.zk, given["path"]):
+            context.show(path)
+        return
+    watch = context.watch if given.has("w") else None
+    names, stat = await context.zk.get_children(given["path"], watch=watch, include_data=True)
+    context.show(text.listed(names))
+    if given.has("s"):
+        context.show_stat(stat)
+
+
+@command("tree [path]")
+async def tree(context: Context, given: Given) -> None:
+    """Draw the tree below a node, with sessions and data."""
+    branches: dict[str, Tree] = {}
+    async for path, data_and_stat in walk(context.zk, given["path"] or ROOT):
+        data, stat = data_and_stat
+        owner = f"  owner {stat.ephemeralOwner:#x}" if stat.ephemeralOwner else ""
+        label = Text(path.rpartition("/")[2] or path)
+        label.append(f"  v{stat.version}{owner}  {_short(data)}".rstrip(), style="dim")
+        parent = branches.get(path.rpartition("/")[0] or ROOT)
+        branches[path] = parent.add(label) if parent is not None else Tree(label)
+    context.show(next(iter(branches.values())))
+
+
+def _short(data: bytes) -> str:
+    shown = data[:40].decode("utf-8", "replace")
+    return repr(shown)[1:-1] + ("…" if len(data) > 40 else "")
+
+
+async def walk(zk: ZooKeeper, path: str) -> AsyncIterator[tuple[str, Any]]:
+    """Yield every node at and below a path, parents first, with its data and stat."""
+    yield path, await zk.get(path)
+    for name in sorted(await zk.get_children(path)):
+        try:
+            async for found in walk(zk, f"{path.rstrip('/')}/{name}"):
+                yield found
+        except NoNodeError:
+            continue  # it was deleted in the meantime
+
+
+async def below(zk: ZooKeeper, path: str) -> list[str]:
+    """Return a path and all paths below it, parents first."""
+    paths = [path]
+    for above in paths:
+        with suppress(NoNodeError):  # it was deleted in the meantime
+            paths += [f"{above.rstrip('/')}/{name}" for name in sorted(await zk.get_children(above))]
+    return paths
+
+
+@command("create [-s] [-e] [-c] [-t ttl] path [data] [acl]")
+async def create(context: Context, given: Given) -> None:
+    """Create a node; -s: sequential; -e: ephemeral; -c: container; -t: deleted after TTL ms without children and
+    changes.
+    """
+    acl = read_acl(given["acl"]) if given["acl"] else None
+    mode = CreateMode(given.has("e") + 2 * given.has("s"))
+    data = given["data"].encode()
+    if given.has("t"):
+        if given.has("e") or given.has("c"):
+            raise BadInput("-t does not go with -e or -c: these nodes are deleted in another way")
+        mode = CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL if given.has("s") else CreateMode.PERSISTENT_WITH_TTL
+        path = await context.zk.create_node(given["path"], data, acl, mode, ttl=given.number("t"))
+    else:
+        if given.has("c") and mode:
+            raise BadInput("-c does not go with -s or -e")
+        path = await context.zk.create_node(given["path"], data, acl, CreateMode.CONTAINER if given.has("c") else mode)
+    context.show(f"Created {path}")
+
+
+@command("get [-s] [-w] path")
+async def get(context: Context, given: Given) -> None:
+    """Print a node's data; -s: and its stat; -w: watch it."""
+    data, stat = await context.zk.get(given["path"], watch=context.watch if given.has("w") else None)
+    context.show(data.decode("utf-8", "replace"))
+    if given.has("s"):
+        context.show_stat(stat)
+
+
+@command("set [-s] [-v version] path data")
+async def set_data(context: Context, given: Given) -> None:
+    """Give a node new data; -v: only if it has this version; -s: print its stat."""
+    stat = await context.zk.set(given["path"], given["data"].encode(), given.number("v"))
+    if given.has("s"):
+        context.show_stat(stat)
+
+
+@command("stat [-w] path")
+async def stat(context: Context, given: Given) -> None:
+    """Print a node's stat; -w: watch it, even if it does not exist yet."""
+    found = await context.zk.exists(given["path"], watch=context.watch if given.has("w") else None)
+    if found is None:
+        raise NoNodeError(given["path"])
+    context.show_stat(found)
+
+
+@command("delete [-v version] path")
+async def delete(context: Context, given: Given) -> None:
+    """Delete a node without children; -v: only if it has this version."""
+    await context.zk.delete(given["path"], given.number("v"))
+
+
+@command("deleteall [-b size] path")
+async def deleteall(context: Context, given: Given) -> None:
+    """Delete a node and everything below it; -b: the most nodes in one transaction (1000)."""
+    if await context.zk.exists(given["path"]) is None:
+        raise NoNodeError(given["path"])
+    size = given.number("b", 1000)
+    if size < 1:
+        raise BadInput(f"-b takes a whole number of at least 1, not {size}")
+    paths = (await below(context.zk, given["path"]))[::-1]
+    for start in range(0, len(paths), size):
+        async with context.zk.transaction() as changes:
+            for path in paths[start : start + size]:
+                changes.delete(path)
+    await context.zk.delete(given["path"], recursive=True)  # the rest, if others have changed the tree in the meantime
+
+
+@command("addWatch [-m mode] path")
+async def add_watch(context: Context, given: Given) -> None:
+    """Watch a node until removewatches; -m PERSISTENT: itself only; PERSISTENT_RECURSIVE: and all below."""
+    name = given.options.get("m", "PERSISTENT_RECURSIVE")
+    if name not in AddWatchMode.__members__:
+        raise BadInput(f"-m is {' or '.join(AddWatchMode.__members__)}, not {cited(name)}")
+    await context.zk.add_watch(given["path"], context.watch, AddWatchMode[name])
+
+
+@command("removewatches [-c] [-d] [-a] [-l] path")
+async def remove_watches(context: Context, given: Given) -> None:
+    """Stop watching a node; -c: its children; -d: its data; -a: both, as without an option; -l: also if no server is
+    connected now.
+    """
+    kinds = {"c": WatcherType.Children, "d": WatcherType.Data}
+    kind = next((kinds[letter] for letter in given.options if letter in kinds), WatcherType.Any)
+    await context.zk.remove_all_watches(given["path"], kind, local=given.has("l"))
+
+
+@command("printwatches [on_or_off]")
+async def print_watches(context: Context, given: Given) -> None:
+    """Say whether watch events are printed, or change it: printwatches off."""
+    if given["on_or_off"]:
+        context.shows_watches = given["on_or_off"] == "on"
+    else:
+        context.show(f"printwatches is {'on' if context.shows_watches else 'off'}")
+
+
+@command("sync path")
+async def sync(context: Context, given: Given) -> None:
+    """Have the server catch up with the leader."""
+    await context.zk.sync(given["path"])
+    context.show("Sync is OK")
+
+
+@command("getEphemerals [path]")
+async def get_ephemerals(context: Context, given: Given) -> None:
+    """List the ephemeral nodes of this session, those that begin with a path."""
+    context.show(text.listed(await context.zk.get_ephemerals(given["path"] or ROOT)))
+
+
+@command("getAllChildrenNumber path")
+async def get_all_children_number(context: Context, given: Given) -> None:
+    """Count the nodes below a node."""
+    context.show(await context.zk.get_all_children_number(given["path"]))
+
+
+@command("config [-s] [-w] [-c]")
+async def config(context: Context, given: Given) -> None:
+    """Print the servers of the ensemble; -c: its version and connect string; -s: and the stat; -w: watch it."""
+    if not given.has("c"):
+        await get(context, Given(given.options, {"path": CONFIG}))
+        return
+    membership = read_text((await context.zk.get(CONFIG))[0].decode("utf-8", "replace"))
+    met = [f"{host}:{port}" for host, port in (each.client for each in membership.members.values() if each.client)]
+    context.show(f"{membership.version:x} {','.join(met)}")

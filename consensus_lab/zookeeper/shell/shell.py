@@ -1,0 +1,192 @@
+"""Runs commands: one after the other, from a prompt or a script. The client lives on a loop and a thread of its own."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+import sys
+import threading
+from collections.abc import Coroutine, Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, TextIO, TypeVar
+
+from rich.console import Console
+
+from consensus_lab import __version__
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.client import SessionExpiredError, ZooKeeper, ZookeeperError
+from consensus_lab.zookeeper.connect.connection import NoServer, connect
+from consensus_lab.zookeeper.shell import commands, rights, text
+from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
+from consensus_lab.zookeeper.shell.prompt import Prompt
+
+T = TypeVar("T")
+
+__all__ = ["Shell", "commands", "rights"]  # importing those two fills COMMANDS
+
+LATE = 1.0
+"""Seconds without a server after which the user is told."""
+OWN = {
+    "help [command]": "List the commands, or explain one.",
+    "history": "List the commands that were given.",
+    "redo number": "Run a command of the history again.",
+    "connect [servers]": "Begin a new session, with other servers if they are named.",
+    "close": "End the session.",
+    "version": "Print the version of this program.",
+    "quit": "Leave.",
+}
+"""The commands of the shell itself, with their help texts."""
+
+
+def history_file(environment: Mapping[str, str]) -> Path:
+    """Return the path of the file with the commands of earlier shells."""
+    home = environment.get("XDG_STATE_HOME") or "~/.local/state"
+    return Path(home).expanduser() / "consensus-lab" / "zk_history"
+
+
+class Shell:
+    """Runs commands of zkCli: ``with Shell("127.0.0.1:2181") as shell: shell.run("ls /")``.
+
+    `options` are those of `connect`, and so are the errors: NoServer, AuthFailedError and BadInput.
+    """
+
+    def __init__(self, servers: str, output: TextIO | None = None, **options: Any) -> None:
+        self.servers = servers
+        self._options = options
+        self.history: list[str] = []
+        self.failed = False  # whether any command was refused
+        self.ended = False
+        self.console = Console(file=output, highlight=False, markup=False, emoji=False, soft_wrap=True)
+        self._prompt: Prompt | None = None
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
+
+    def __enter__(self) -> Shell:
+        self._thread.start()
+        try:
+            self._connect()
+        except BaseException:
+            self._stop()
+            raise
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self._ask(self._client.__aexit__(None, None, None))
+        self._stop()
+
+    def _connect(self) -> None:
+        self._client = connect(self.servers, timeout=30.0, **self._options)
+        self.context = Context(self._ask(self._opened()), self._show)
+
+    async def _opened(self) -> ZooKeeper:
+        """Wait for a server. If that takes long, say so: the prompt has not appeared yet."""
+        notice = f"no ZooKeeper server answers yet at {self.servers}; Ctrl-C ends the wait"
+        late = self._loop.call_later(LATE, lambda: print(notice, file=sys.stderr, flush=True))
+        try:
+            return await self._client.__aenter__()
+        finally:
+            late.cancel()
+
+    def _stop(self) -> None:
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.close()
+
+    def _ask(self, what: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine on the client's event loop, and return its result. Ctrl-C cancels it."""
+        running = asyncio.run_coroutine_threadsafe(what, self._loop)
+        try:
+            return running.result()
+        except KeyboardInterrupt:
+            running.cancel()
+            raise
+
+    def _show(self, what: Any) -> None:
+        if self._prompt is not None and self._prompt.is_typing:
+            self._prompt.print_above(str(what))
+        else:
+            self.console.print(what)
+
+    # -- commands ----------------------------------------------------------------------------------------------------
+
+    def run(self, line: str) -> None:
+        """Run one line. If the command fails, print why and set `failed`."""
+        if not line.strip() or line.lstrip().startswith("#"):
+            return
+        self.history.append(line.strip())
+        try:
+            name, *words = shlex.split(line)
+            own = getattr(self, f"_do_{name}", None)
+            if own is not None:
+                own(*words[:1])
+            elif name in COMMANDS:
+                usage, _, run = COMMANDS[name]
+                self._ask(run(self.context, usage.read(words)))  # type: ignore[arg-type]
+            else:
+                raise ValueError(f"Command not found: {cited(name)}; 'help' lists them")
+        except SessionExpiredError:
+            self._refuse("Not connected: 'connect' begins a new session")
+        except ZookeeperError as error:
+            self._refuse(text.refusal(error))
+        except NoServer as error:
+            self._refuse(str(error))
+        except ValueError as error:  # also BadInput, and a missing closing quote
+            self._refuse(str(error))
+
+    def _refuse(self, sentence: str) -> None:
+        self.failed = True
+        self.console.print(sentence)
+
+    def _do_help(self, name: str = "") -> None:
+        known = {usage.text: told for usage, told, _ in COMMANDS.values()} | OWN
+        for usage, told in sorted(known.items(), key=lambda item: item[0].lower()):
+            if name in ("", usage.partition(" ")[0]):
+                self.console.print(f"{usage}\n    {told}")
+
+    def _do_history(self, _: str = "") -> None:
+        for number, line in enumerate(self.history):
+            self.console.print(f"{number} - {line}")
+
+    def _do_redo(self, number: str = "") -> None:
+        if not number.isdecimal() or int(number) >= len(self.history) - 1:
+            raise ValueError("redo takes the number of a command: 'history' lists them")
+        self.history[-1] = self.history[int(number)]
+        self.run(self.history.pop())
+
+    def _do_connect(self, servers: str = "") -> None:
+        self._ask(self._client.__aexit__(None, None, None))
+        self.servers = servers or self.servers
+        self._connect()
+
+    def _do_close(self, _: str = "") -> None:
+        self._ask(self.context.zk.close())
+
+    def _do_version(self, _: str = "") -> None:
+        self.console.print(f"consensus-lab {__version__}")
+
+    def _do_quit(self, _: str = "") -> None:
+        self.ended = True
+
+    # -- sources of commands -----------------------------------------------------------------------------------------
+
+    def script(self, lines: Iterable[str]) -> None:
+        """Run lines until they end or one of them is quit."""
+        for line in lines:
+            self.run(line)
+            if self.ended:
+                return
+
+    def interact(self, history: Path) -> None:
+        """Run the commands that are typed at a prompt."""
+        with Prompt(f"zk {self.servers}", history, self._children) as self._prompt:
+            self.script(self._prompt.lines())
+
+    def _children(self, path: str) -> list[str]:
+        with suppress(ZookeeperError, ValueError):
+            return self._ask(_children(self.context.zk, path))
+        return []
+
+
+async def _children(zk: ZooKeeper, path: str) -> list[str]:
+    return sorted(await zk.get_children(path))

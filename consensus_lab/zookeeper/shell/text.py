@@ -1,0 +1,96 @@
+"""Formats answers as zkCli does, so that a script can read the output of both."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator
+
+from consensus_lab.zookeeper.client import (
+    ACL,
+    BadVersionError,
+    EventType,
+    InvalidACLError,
+    KeeperState,
+    NoAuthError,
+    NoChildrenForEphemeralsError,
+    NodeExistsError,
+    NoNodeError,
+    NotEmptyError,
+    WatchedEvent,
+    ZnodeStat,
+    ZookeeperError,
+)
+from consensus_lab.zookeeper.core.acl_text import rights_text
+from consensus_lab.zookeeper.wire.numbers import LONG_MASK
+
+REFUSALS: dict[type[ZookeeperError], str] = {
+    NoNodeError: "Node does not exist",
+    NodeExistsError: "Node already exists",
+    BadVersionError: "version No is not valid ",
+    NotEmptyError: "Node not empty",
+    NoAuthError: "Insufficient permission ",
+    NoChildrenForEphemeralsError: "Ephemerals cannot have children",
+    InvalidACLError: "Acl is not valid ",
+}
+EVENTS = {
+    EventType.NONE: "None",
+    EventType.CREATED: "NodeCreated",
+    EventType.DELETED: "NodeDeleted",
+    EventType.CHANGED: "NodeDataChanged",
+    EventType.CHILD: "NodeChildrenChanged",
+    EventType.DATA_WATCH_REMOVED: "DataWatchRemoved",
+    EventType.CHILD_WATCH_REMOVED: "ChildWatchRemoved",
+    EventType.PERSISTENT_WATCH_REMOVED: "PersistentWatchRemoved",
+}
+STATES = {
+    KeeperState.CONNECTING: "Disconnected",
+    KeeperState.CONNECTED: "SyncConnected",
+    KeeperState.CONNECTED_RO: "ConnectedReadOnly",
+    KeeperState.AUTH_FAILED: "AuthFailed",
+    KeeperState.EXPIRED_SESSION: "Expired",
+    KeeperState.CLOSED: "Closed",
+}
+
+
+def refusal(error: ZookeeperError) -> str:
+    """Return the reason for a refused request, in one line."""
+    told = REFUSALS.get(type(error))
+    name = type(error).__name__.removesuffix("Error")
+    return f"{told}: {error}" if told else f"KeeperErrorCode = {name} for {error}"
+
+
+def event_line(event: WatchedEvent) -> str:
+    """Return a watch event as text."""
+    return f"WatchedEvent state:{STATES[event.state]} type:{EVENTS[event.type]} path:{event.path or 'null'}"
+
+
+def stat_lines(stat: ZnodeStat) -> Iterator[str]:
+    """Yield the lines of a node's stat."""
+    yield f"cZxid = {stat.czxid & LONG_MASK:#x}"
+    yield f"ctime = {java_date(stat.created)}"
+    yield f"mZxid = {stat.mzxid & LONG_MASK:#x}"
+    yield f"mtime = {java_date(stat.last_modified)}"
+    yield f"pZxid = {stat.pzxid & LONG_MASK:#x}"
+    yield f"cversion = {stat.cversion}"
+    yield f"dataVersion = {stat.version}"
+    yield f"aclVersion = {stat.aversion}"
+    yield f"ephemeralOwner = {stat.ephemeralOwner & LONG_MASK:#x}"
+    yield f"dataLength = {stat.dataLength}"
+    yield f"numChildren = {stat.numChildren}"
+
+
+def java_date(seconds: float) -> str:
+    """Return a time as Java prints it: ``Sun Dec 20 15:13:36 UTC 2026``."""
+    return time.strftime("%a %b %d %H:%M:%S %Z %Y", time.localtime(seconds))
+
+
+def listed(names: Iterable[str]) -> str:
+    """Return the names in order: ``[a, b]``."""
+    return f"[{', '.join(sorted(names))}]"
+
+
+def acl_lines(acl: Iterable[ACL]) -> Iterator[str]:
+    """Yield the lines of an access control list."""
+    for entry in acl:
+        yield f"'{entry.id.scheme},'{entry.id.id}"
+        yield f": {rights_text(entry.perms)}"

@@ -1,0 +1,1 @@
+"""What ZooKeeper sends and stores, as bytes: jute, its records, frames, operation codes and errors."""

@@ -1,0 +1,136 @@
+"""Everything that reads bytes of strangers: each takes any bytes, and refuses them with its own error or not at all."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
+from consensus_lab.zookeeper.core.session_opening import decode_greeting
+from consensus_lab.zookeeper.core.snapshot import SnapshotError, read_snapshot
+from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
+from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.serve.configuration.config import read_config
+from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
+from consensus_lab.zookeeper.serve.errors import StoreError
+from consensus_lab.zookeeper.serve.security.jaas import read_users
+from consensus_lab.zookeeper.wire.framing import FrameError, Frames, framed
+from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
+from consensus_lab.zookeeper.wire.records import ConnectRequest, RequestHeader
+from tests.zookeeper.real_servers import LOG, SNAPSHOT, TXNS
+from tests.zookeeper.service import Client, Service
+
+GREETING = encode(ConnectRequest(0, 0, 10_000, 0, bytes(16), False))
+REQUESTS = [
+    encode(RequestHeader(1, op)) + body
+    for op in REQUEST_RECORDS
+    for body in (b"", struct.pack(">i", 2) + b"/a" + struct.pack(">i", 0), bytes(20), b"\xff" * 8)
+]
+
+
+SETTINGS = b"""dataDir=HERE
+clientPort=2181
+initLimit=5
+syncLimit=2
+server.1=10.0.0.1:2888:3888;2181
+server.2=[::1]:2888:3888|10.0.0.2:2889:3889:participant
+server.3=c:2888:3888:observer
+group.1=1:2
+weight.1=2
+name=caf\\u00e9
+autopurge.purgeInterval=24h
+4lw.commands.whitelist=stat, ruok
+"""
+PASSWORDS = b'Server { /* users */ DigestLoginModule required user_a="b\\"c" user_d=e; };'
+
+
+class Reader(NamedTuple):
+    """Something that reads bytes: what whole ones look like, and what is done with any."""
+
+    seeds: list[bytes]
+    read: Callable[[bytes], None]
+
+
+def read_frames(data: bytes) -> None:
+    """In two pieces, as they may come."""
+    frames = Frames()
+    with suppress(FrameError):
+        for piece in (data[: len(data) // 2], data[len(data) // 2 :]):
+            for payload in frames.feed(piece):
+                assert len(payload) <= len(data)
+
+
+def read_greeting(data: bytes) -> None:
+    with suppress(JuteError):
+        decode_greeting(data)
+
+
+def read_request(data: bytes) -> None:
+    with suppress(JuteError):
+        header = decode(RequestHeader, data)
+        if header.type in REQUEST_RECORDS:
+            decode_request(header.type, data, 8)
+
+
+def read_txn(data: bytes) -> None:
+    with suppress(JuteError):
+        decode_txn(data)
+
+
+def read_log(data: bytes) -> None:
+    with suppress(LogError):
+        for found in entries(data):
+            assert found.body
+
+
+def read_image(data: bytes) -> None:
+    with suppress(SnapshotError):
+        read_snapshot(data)
+
+
+def read_settings(data: bytes) -> None:
+    """As zoo.cfg of a member of an ensemble, and as the file that names its number and the others."""
+    with TemporaryDirectory() as folder:
+        path, myid = Path(folder, "zoo.cfg"), Path(folder, "myid")
+        for content, number in ((data, b"1\n"), (SETTINGS, data)):
+            path.write_bytes(content.replace(b"HERE", folder.encode()))
+            myid.write_bytes(number)
+            with suppress(BadInput):
+                core_settings(read_config(path))
+
+
+def read_passwords(data: bytes) -> None:
+    with TemporaryDirectory() as folder:
+        path = Path(folder, "jaas.conf")
+        path.write_bytes(data)
+        with suppress(StoreError):
+            read_users(path, "Server")
+
+
+def serve(data: bytes) -> None:
+    """A client that has a session says these bytes; the server answers, or closes, and serves the next client."""
+    service = Service()
+    stranger = service.client()
+    service.receive(stranger, data)
+    stranger.frames()
+    friend = Client(service)
+    friend.greet()
+    assert friend.session_id
+
+
+READERS = {
+    "frames": Reader([framed(GREETING) + framed(b"x" * 10)], read_frames),
+    "greeting": Reader([GREETING, GREETING[:-1]], read_greeting),
+    "request": Reader(REQUESTS, read_request),
+    "txn": Reader(list(TXNS), read_txn),
+    "log": Reader([LOG, LOG + bytes(64)], read_log),
+    "snapshot": Reader([SNAPSHOT], read_image),
+    "zoo.cfg": Reader([SETTINGS], read_settings),
+    "jaas.conf": Reader([PASSWORDS], read_passwords),
+    "server": Reader([framed(request) for request in REQUESTS], serve),
+}

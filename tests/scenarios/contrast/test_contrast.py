@@ -1,0 +1,109 @@
+"""One fault script on five protocols: who decides, who blocks, and the price, against the textbooks (N3, E12, N15)."""
+
+from functools import cache
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from consensus_lab.cli import main
+from consensus_lab.protocols.commitment import Abort, Commit
+from consensus_lab.scenarios.contrast import PLAYERS, Player, Result, load_contrast, perform, rows, shipped
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.scenarios.user_files import BadInput
+
+NAMES = [player.name for player in PLAYERS]
+
+
+@cache
+def results(script: str) -> dict[str, Result]:
+    return {result.player.name: result for result in rows(load_contrast(script))}
+
+
+@pytest.mark.parametrize("player", PLAYERS, ids=NAMES)
+def test_a_run_without_faults_costs_what_the_textbook_says(player: Player):
+    result = perform(load_contrast("nothing-fails"), player)
+    assert result.cost == player.formula, player.source
+    assert set(result.decided) == set(player.cast.addresses)
+
+
+@pytest.mark.parametrize("script", ["lost-before-anyone-heard", "lost-after-one-heard"])
+def test_only_two_phase_commit_blocks_when_a_leader_that_has_decided_crashes(script: str):
+    for name, result in results(script).items():
+        assert bool(result.blocked) == (name == "two-phase-commit"), name
+        assert result.down == (result.leader,)
+        assert not result.violations
+        assert {type(value) for value in result.decided.values()} & {Abort} == set(), "the decision stands"
+
+
+def test_a_node_without_its_coordinator_blocks_only_in_two_phase_commit():
+    assert [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked] == [NAMES[0]]
+
+
+def test_a_partition_splits_only_three_phase_commit():
+    found = results("cut-off-undecided")
+    assert {type(value) for value in found["three-phase-commit"].decided.values()} == {Commit, Abort}
+    broken = {name: [v.invariant.name for v in result.violations] for name, result in found.items()}
+    assert {name: names for name, names in broken.items() if names} == {"three-phase-commit": ["AC1"]}
+
+
+def test_a_restarted_node_keeps_its_decision():
+    for name, result in results("lost-and-found").items():
+        assert (result.blocked, result.down, result.violations) == ((), (), ()), name
+
+
+def test_an_outcome_from_a_snapshot_counts_for_the_cost():
+    """A new leader has to be elected first, whether or not somebody else has heard of the decision."""
+    heard, unheard = (results(f"lost-{when}-heard")["zab"].cost for when in ("after-one", "before-anyone"))
+    assert (heard.messages, heard.forced) == (unheard.messages, unheard.forced)
+    assert heard.delays > 2 * results("nothing-fails")["zab"].cost.delays
+
+
+def test_the_table_has_a_row_for_every_script():
+    told = CliRunner().invoke(main, ["contrast"])
+    assert told.exit_code == 0
+    for name in shipped():
+        assert load_contrast(name).title in told.output
+    assert told.output.count("two-phase-commit") == len(shipped())
+
+
+@pytest.mark.parametrize(
+    ("text", "sentence"),
+    [
+        ("title: x\n\nask the king\n", "line 3: expected 'wait SECONDS s' or one of ask the leader; "),
+        ("colour: red\n\nheal\n", "line 1: expected one of title:, summary:, got 'colour: red'"),
+        ("", "line 1: the script has no actions: write 'wait SECONDS s' or one of ask the leader; "),
+        ("title: x\n\n# heal\n", "line 3: the script has no actions"),
+        ("title: x\n\nheal\n", "line 3: cannot heal all: no link is cut"),
+        ("title: x\n\nwait until one other has decided\n", "line 3: with paxos this never happened: one"),
+    ],
+)
+def test_a_script_that_cannot_be_played_is_refused_with_its_line(text: str, sentence: str, tmp_path: Path):
+    path = tmp_path / "mine.txt"
+    path.write_text(text)
+    with pytest.raises(BadInput, match=r"mine\.txt") as refused:
+        list(rows(load_contrast(str(path))))
+    assert sentence in str(refused.value)
+
+
+def test_a_textbook_is_held_against_one_request_carried_to_its_end_and_nothing_else(tmp_path: Path):
+    path = tmp_path / "mine.txt"
+    for beats in ("wait 1 s", "ask the leader", "ask the leader\nask the leader\nwait until nothing is owed"):
+        path.write_text(f"title: x\n\n{beats}\n")
+        told = CliRunner().invoke(main, ["contrast", str(path)])
+        assert told.exit_code == 0, told.output
+
+
+def test_an_unknown_script_is_refused_with_a_list_of_all():
+    with pytest.raises(
+        BadInput, match=r"there is no fault script or .txt file 'storm'.*nothing-fails, lost-before-anyone-heard"
+    ):
+        load_contrast("storm")
+
+
+def test_multi_paxos_breaks_the_order_of_a_primary_with_two_proposals_under_way_and_zab_keeps_it():
+    broken = load_scenario("multi-paxos/primary-order").perform()
+    assert [v.invariant.name for v in broken.end.violations()] == ["LocalPrimaryOrder"]
+    kept = load_scenario("zab/primary-order").perform()
+    assert "LocalPrimaryOrder" in {claim.name for claim in kept.end.cast.invariants}
+    assert kept.end.violations() == ()

@@ -1,0 +1,156 @@
+"""The shell's own commands, and what it says where a command cannot be run."""
+
+from __future__ import annotations
+
+import io
+import readline
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.connect import NoServer
+from consensus_lab.zookeeper.shell.prompt import Prompt
+from consensus_lab.zookeeper.shell.shell import Shell
+from tests.zookeeper.serve.apache import reserved_port
+from tests.zookeeper.serve.serving import serving
+
+
+class Told(Shell):
+    """A shell whose output a test reads."""
+
+    def __init__(self, servers: str) -> None:
+        self.output = io.StringIO()
+        super().__init__(servers, self.output)
+
+    def say(self, *lines: str) -> str:
+        """What these commands print."""
+        self.output.seek(0)
+        self.output.truncate()
+        self.script(lines)
+        return self.output.getvalue()
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
+    with serving(tmp_path_factory.mktemp("shell")) as server, Told(f"127.0.0.1:{server.port}") as opened:
+        yield opened
+
+
+def test_a_tree_shows_names_versions_and_data_as_they_are(shell: Told) -> None:
+    drawn = shell.say("create /t '[bold]'", "create /t/a[b] é", "set /t/a[b] ü", "tree /t")
+    assert drawn.splitlines()[2:] == ["t  v0  [bold]", "└── a[b]  v1  ü"]
+
+
+@pytest.mark.parametrize(
+    ("line", "told"),
+    [
+        ("nothing", "Command not found: 'nothing'"),
+        ("get", "get [-s] [-w] path"),
+        ("get /a /b", "get [-s] [-w] path"),
+        ("set -v", "-v needs its version"),
+        ("set -v one /a x", "-v takes a whole number, not 'one'"),
+        ("get 'open", "No closing quotation"),
+        ("get a", "'a' cannot be a node's path"),
+        ("create /a x nobody", "does not have the form scheme:id:perm"),
+        ("create -e -t 5 /a", "-t does not go with -e"),
+        ("addWatch -m TWICE /a", "not 'TWICE'"),
+        ("redo 99", "'history' lists them"),
+        ("setquota /a", "name a limit"),
+        ("reconfig", "name the change: -add SERVERS"),
+        ("reconfig -remove 1 -v now", "-v takes the version that `config` shows, such as 100000003, not 'now'"),
+        ("reconfig -remove 1 -members server.2=a:1:2;3", "-members and -file name all servers"),
+        ("reconfig -file /nowhere", "/nowhere: No such file"),
+    ],
+)
+def test_an_invalid_command_is_reported_in_a_sentence(shell: Told, line: str, told: str) -> None:
+    shell.failed = False
+    assert told in shell.say(line)
+    assert shell.failed
+
+
+def test_comments_and_blank_lines_are_passed_over(shell: Told) -> None:
+    assert shell.say("# get /nowhere", "", "  ") == ""
+
+
+def test_quotas_are_set_listed_and_deleted(shell: Told) -> None:
+    shell.say("create /q x", "setquota -n 5 -B 100 /q", "delquota -n /q")
+    assert "Output quota for /q count=-1,bytes=-1=;byteHardLimit=100" in shell.say("listquota /q")
+    assert "does not exist" in shell.say("delquota /q", "listquota /q")
+
+
+def test_everything_below_a_node_gets_its_rights_and_is_deleted(shell: Told) -> None:
+    shell.say("create /all", "create /all/a", "create /all/a/b", "create /all/c", "setAcl -R /all world:anyone:cdr")
+    assert shell.say("getAcl /all/a/b", "getAcl /all").splitlines() == ["'world,'anyone", ": cdr"] * 2
+    assert "-b takes" in shell.say("deleteall -b 0 /all")
+    assert "Node does not exist: /all" in shell.say("deleteall -b 2 /all", "ls /all")
+
+
+def test_a_removed_watch_is_told_so(shell: Told) -> None:
+    told = shell.say("create /seen", "get -w /seen", "ls -w /seen", "removewatches -l /seen", "set /seen new")
+    assert "type:DataWatchRemoved path:/seen" in told
+    assert "type:ChildWatchRemoved path:/seen" in told
+    assert "NodeDataChanged" not in told
+
+
+def test_a_new_session_begins_where_the_old_one_was_closed(shell: Told) -> None:
+    assert "Not connected" in shell.say("create -e /mine", "close", "get /mine")
+    assert "Node does not exist: /mine" in shell.say("connect", "get /mine")
+
+
+def test_a_server_that_does_not_answer_does_not_end_the_shell(shell: Told) -> None:
+    here = shell.servers
+    with reserved_port() as port:
+        shell._options = {"patience": 0.1}
+        told = shell.say(f"connect 127.0.0.1:{port}", "ls /")
+    assert told.splitlines() == [
+        f"no ZooKeeper server answers at 127.0.0.1:{port}",
+        "Not connected: 'connect' begins a new session",
+    ]
+    shell._options = {}
+    assert "zookeeper" in shell.say(f"connect {here}", "ls /")
+
+
+def test_commands_options_and_paths_are_completed(shell: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shell.say("create /path", "create /path/one", "create /path/other", "create /path/two")
+    prompt = Prompt("zk", tmp_path / "history", shell._children)
+
+    def completions(line: str) -> list[str]:
+        monkeypatch.setattr(readline, "get_line_buffer", lambda: line)
+        found = iter(lambda: prompt.complete(line.rpartition(" ")[2], len(seen)), None)
+        seen: list[str] = []
+        for one in found:
+            seen.append(one)
+        return seen
+
+    assert completions("get") == ["get ", "getAcl ", "getAllChildrenNumber ", "getEphemerals "]
+    assert completions("create -") == ["-s ", "-e ", "-c ", "-t "]
+    assert completions("get /path/o") == ["/path/one", "/path/other"]
+    assert completions("get /nowhere/") == []
+
+
+def test_a_long_wait_for_a_server_is_announced(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("consensus_lab.zookeeper.shell.shell.LATE", 0)
+    with reserved_port() as port, pytest.raises(NoServer), Shell(f"127.0.0.1:{port}", patience=0.1):
+        pass
+    assert f"no ZooKeeper server answers yet at 127.0.0.1:{port}; Ctrl-C" in capsys.readouterr().err
+
+
+def test_at_the_prompt_output_is_printed_once_and_as_it_is(
+    shell: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = iter(["create /drawn x", "tree /drawn", "quit"])
+    monkeypatch.setattr("builtins.input", lambda prompt: next(typed))
+    shell.say()
+    shell.interact(tmp_path / "history")
+    shell.ended = False
+    assert shell.output.getvalue().splitlines() == ["Created /drawn", "drawn  v0  x"]
+    assert capsys.readouterr().out == "", "nothing is printed above a line that is no longer being typed"
+
+
+def test_servers_that_cannot_be_read_are_named() -> None:
+    with pytest.raises(BadInput, match="one two"), Shell("one two"):
+        pass
