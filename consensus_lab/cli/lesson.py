@@ -9,7 +9,8 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import BROKEN, example, is_terminal
+from consensus_lab.cli import BROKEN, example
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson
 from consensus_lab.grading.lessons import EQUIVALENT, Exercise, find_lesson, lesson_in
 
@@ -39,15 +40,16 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
     """
     lesson = lesson_in(Path(folder)) or find_lesson(folder)
     only = lesson.exercise_named(exercise).name if exercise else ""
-    progress = _progress if is_terminal(sys.stderr) else None
-    report = check_lesson(lesson, only=only, workers=workers or os.cpu_count() or 1, progress=progress)
+    with ProgressLine() as progress:
+        report = check_lesson(
+            lesson,
+            only=only,
+            workers=workers or os.cpu_count() or 1,
+            progress=lambda done, total: progress.show("gradings", done, total),
+        )
     for line in lines(report, only):
         click.echo(line)
     sys.exit(0 if report.is_good else BROKEN)
-
-
-def _progress(done: int, of: int) -> None:
-    click.echo(f"\r{done} of {of} gradings" + ("\r\033[K" if done == of else ""), nl=False, err=True)
 
 
 def lines(report: LessonReport, only: str) -> Iterator[str]:

@@ -1,0 +1,76 @@
+"""The line on standard error that shows how far a long command is."""
+
+from __future__ import annotations
+
+import sys
+import time
+from typing import TYPE_CHECKING
+
+from consensus_lab.cli import is_terminal
+
+if TYPE_CHECKING:
+    from rich.progress import Progress
+
+EVERY = 0.1
+"""Seconds between two drawings of the line."""
+
+
+class ProgressLine:
+    """A context manager that shows a text, after a bar if there is a total, and erases both at its end.
+
+    It writes nothing unless standard error is a terminal. Print nothing else until it has ended.
+
+    Only `show` draws. Rich would draw from a thread and replace `sys.stdout` and `sys.stderr`, but searches, sweeps
+    and graders fork: a child would inherit those streams, and any lock that the thread held at that moment.
+    """
+
+    def __init__(self, total: int | None = None) -> None:
+        self.visible = is_terminal(sys.stderr)
+        self._total = total
+        self._progress: Progress | None = None
+        self._drawn = float("-inf")
+
+    def __enter__(self) -> ProgressLine:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        if self._progress is not None:
+            self._progress.stop()
+
+    @property
+    def due(self) -> bool:
+        """Whether `show` would draw now. Ask first where it costs time to make the text."""
+        return self.visible and time.monotonic() - self._drawn >= EVERY
+
+    def show(self, text: str, done: int = 0, total: int | None = None) -> None:
+        """Draw the line, at most ten times a second. Give `total` in each call if it was not known at the start."""
+        if not self.due:
+            return
+        total = self._total if total is None else total
+        if self._progress is None:
+            self._progress = _rich_progress(with_bar=total is not None)
+            self._progress.add_task(text, total=total, completed=done)
+            self._progress.start()
+            self._progress.console.show_cursor()  # else it would stay hidden after Ctrl-Z or a kill
+        else:
+            task = self._progress.task_ids[0]
+            self._progress.update(task, description=text, completed=done, total=total, refresh=True)
+        self._drawn = time.monotonic()
+
+
+def _rich_progress(*, with_bar: bool) -> Progress:
+    from rich.console import Console
+    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
+
+    console = Console(stderr=True)
+    bar = (BarColumn(bar_width=20), MofNCompleteColumn(), TimeRemainingColumn()) if with_bar else ()
+    return Progress(
+        *bar,
+        TextColumn("{task.description}", markup=False),
+        console=console,
+        transient=True,
+        auto_refresh=False,
+        redirect_stdout=False,
+        redirect_stderr=False,
+        disable=not console.is_interactive,  # TERM=dumb cannot erase a line
+    )
