@@ -10,8 +10,11 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
+import textual.app
+import textual.pilot
 from rich.console import Console
 from textual import events
+from textual._wait import wait_for_idle
 from textual.pilot import Pilot
 from textual.widgets import Footer
 
@@ -24,10 +27,33 @@ from consensus_lab.tui.session import Session
 from tests.tui.toy import toy
 
 SIZES = {"narrow": (80, 24), "normal": (120, 40), "wide": (200, 60)}
+MOST_TURNS = 5_000
+"""Of the event loop in one wait. A run that plays by itself always has something to do."""
+
+
+async def idle(min_sleep: float = 0, max_sleep: float = 1) -> None:
+    """Wait until the event loop has nothing left to do. It takes the place of Textual's `wait_for_idle`.
+
+    Textual calls an app idle if it has used no processor time for 20 ms. On a busy machine that is also true of an app
+    that has not had its turn, and a test would look at a screen that is half painted.
+    """
+    await nothing_is_ready()
+    await wait_for_idle(min_sleep, max_sleep)  # for timers and threads
+    await nothing_is_ready()
+
+
+async def nothing_is_ready() -> None:
+    for _ in range(MOST_TURNS):
+        await asyncio.sleep(0)
+        if not asyncio.get_running_loop()._ready:
+            return
+
+
+textual.app.wait_for_idle = textual.pilot.wait_for_idle = idle
 
 
 def screen_text(app: SteppingApp) -> str:
-    """The screen as characters: what `App.export_screenshot` renders, by the one private call of these tests."""
+    """The screen as characters: what `App.export_screenshot` renders."""
     width, height = app.size
     console = Console(
         width=width, height=height, file=io.StringIO(), record=True, legacy_windows=False, safe_box=False,
@@ -63,12 +89,10 @@ async def settled(app: SteppingApp, pilot: Pilot[None]) -> None:
 
 
 async def do(app: SteppingApp, pilot: Pilot[None], *actions: str) -> None:
-    """Run actions, as their keys would, and paint. The footer is made anew in between: wait until it has its keys."""
+    """Run actions, as their keys would, and wait until all is painted, also the footer, which is made anew."""
     for action in actions:
         await app.run_action(action)
-    await pilot.pause()
-    while any(not footer.children for footer in app.screen.query(Footer)):
-        await pilot.pause()
+    await settled(app, pilot)
 
 
 async def press(app: SteppingApp, key: str, happened: Callable[[SteppingApp], bool], turns: int = 100_000) -> None:
