@@ -7,15 +7,19 @@ VENV     ?= .venv$(patsubst %,-%,$(filter-out python3,$(notdir $(PYTHON))))
 BIN      := $(VENV)/bin
 CACHE    := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)
 SITE_DIR ?= $(CACHE)/consensus-lab/site
-PIP      := $(BIN)/python -m pip install -q --disable-pip-version-check -c constraints.txt
+PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-check -c constraints.txt
 
-.PHONY: help lab test test-all test-ensemble check sentences site bench fuzz
+# pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
+unexport PYTHONDONTWRITEBYTECODE
+
+.PHONY: help lab test test-all soak test-ensemble check sentences site bench fuzz
 help:
 	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
-	@echo "make test      run the tests, in under 4 minutes        (ARGS: options for pytest)"
+	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"
+	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (SEED: repeat a run)"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
-	@echo "make check     lint, types, and import layers"
+	@echo "make check     lint, types, import layers, and the lengths of files"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
 	@echo "                                                        SITE_URL: its public address; SITE_EDIT: where to edit)"
@@ -25,14 +29,20 @@ help:
 lab: $(VENV)/.installed
 	@$(BIN)/consensus-lab play $(ARGS)
 
-# Many tests start processes, which is faster with compiled modules. With PYTHONDONTWRITEBYTECODE Python writes none.
-PYTEST := $(BIN)/python -m compileall -q consensus_lab && $(BIN)/python -m pytest -q -n auto --dist loadfile --no-loadscope-reorder --timeout=1200
+# Many tests start processes that write no compiled modules, and start faster if they find them.
+PYTEST := $(BIN)/python -m compileall -q consensus_lab && $(BIN)/python -m pytest -q --dist loadfile --no-loadscope-reorder --timeout=1200
+# Tests of real servers mostly wait for them, so the long tests get more workers than there are cores.
+WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 2)')
 
 test: $(VENV)/.installed-test
-	@$(PYTEST) -m "not long" $(ARGS)
+	@$(PYTEST) -n auto -m "not long" $(ARGS)
 
 test-all: $(VENV)/.installed-test
-	@$(PYTEST) $(ARGS)
+	@$(PYTEST) -n $(WORKERS) $(ARGS)
+
+soak: $(VENV)/.installed-test
+	@seed=$(or $(SEED),$$($(BIN)/python -c 'import random; print(random.randrange(1, 10**9))')); \
+	  echo "To repeat this run: make soak SEED=$$seed"; $(PYTEST) -n auto --soak --first-seed=$$seed $(ARGS)
 
 test-ensemble: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)
@@ -41,6 +51,7 @@ check: $(VENV)/.installed-test
 	$(BIN)/ruff check .
 	$(BIN)/mypy --strict
 	$(BIN)/lint-imports --no-logo
+	$(BIN)/python -m pytest -q tests/packaging/test_tree.py
 
 sentences: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.sentences $(ARGS)

@@ -1,14 +1,11 @@
 """What every test may ask of the machine it runs on: the real programs, and the other Pythons."""
 
 import os
-import random
 import shutil
 import signal
 import subprocess
-from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache
-from operator import itemgetter
 from pathlib import Path
 from typing import NoReturn
 
@@ -43,22 +40,11 @@ HOW_TO_INSTALL = {
 }
 
 
+pytest_plugins = ["tests.kinds_of_tests"]
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--first-seed", type=int, default=random.randrange(1, 10**9), help="repeat a run of random seeds")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """`make test` does not even import the long modules, which are a quarter of all."""
-    if config.option.markexpr != "not long" or collection_path.suffix != ".py":
-        return None
-    return "\npytestmark = pytest.mark.long\n" in collection_path.read_text("utf-8") or None
-
-
-@pytest.fixture
-def first_seed(request: pytest.FixtureRequest) -> int:
-    """Where a test with random seeds begins. It is another number in each run, unless --first-seed says which."""
-    return request.config.getoption("--first-seed")
 
 
 @pytest.fixture
@@ -68,35 +54,6 @@ def traces(tmp_path: Path) -> Iterator[Path]:
     token = filing.set(Filing(folder))
     yield folder
     filing.reset(token)
-
-
-seconds_by_module: dict[str, float] = defaultdict(float)
-long_modules: set[str] = set()
-SECONDS_OF_A_SHORT_MODULE = 10
-
-
-def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """Add up the seconds of each module that `make test` runs."""
-    module = report.nodeid.partition("::")[0]
-    if "long" in report.keywords:
-        long_modules.add(module)
-    else:
-        seconds_by_module[module] += report.duration
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Say how to repeat the random seeds, and name the modules that should be marked long.
-
-    The latter is a report: a busy machine fails no test.
-    """
-    if long_modules:
-        seed = terminalreporter.config.getoption("--first-seed")
-        terminalreporter.line(f"random seeds began at {seed}; to repeat them: make test-all ARGS=--first-seed={seed}")
-    slow = {module: took for module, took in seconds_by_module.items() if took > SECONDS_OF_A_SHORT_MODULE}
-    if slow:
-        terminalreporter.section("over 10 s: make them shorter, or mark them long (see CONTRIBUTING.md)")
-        for module, took in sorted(slow.items(), key=itemgetter(1), reverse=True):
-            terminalreporter.line(f"{took:6.1f} s  {module}")
 
 
 @pytest.fixture(scope="session")

@@ -26,7 +26,7 @@ def requirements() -> list[str]:
 
 def lowest(requirement: str) -> str:
     """`textual>=8.2.5,<9` allows `textual==8.2.5`."""
-    name, version = re.fullmatch(r"([\w-]+)>=([\w.]+)(?:,.*)?", requirement).groups()
+    name, version = re.fullmatch(r"([\w-]+)>=([\w.]+)(?:[,;].*)?", requirement).groups()
     return f"{name}=={version}"
 
 

@@ -33,7 +33,6 @@ from tests.zookeeper.service import multi
 
 pytestmark = pytest.mark.long
 
-ROUNDS = 100
 CLIENTS = 3
 BURST = 10
 MOST_ANSWERS = 120
@@ -97,11 +96,11 @@ class Told:
         assert self._enough.wait(PATIENCE), "the server did not answer so often"
 
 
-def test_a_hundred_kills_lose_nothing_that_was_acknowledged(tmp_path: Path) -> None:
-    chance = random.Random(7)
+def test_nothing_acknowledged_is_lost_by_kills(tmp_path: Path, first_seed: int, amount) -> None:
+    chance = random.Random(first_seed)
     kept: dict[str, set[str]] = {}
     with server_process(tmp_path, "snapCount=500", "autopurge.purgeInterval=0") as server:
-        for number in range(ROUNDS):
+        for number in range(amount(10, soak=100)):
             parent = f"/round{number}"
             writers = write_until_killed(server, parent, chance.randint(1, MOST_ANSWERS))
             server.start()

@@ -76,4 +76,4 @@ def test_each_interpreter_has_its_own_environment():
 
 def test_make_alone_lists_the_commands():
     listed = make().stdout
-    assert all(f"make {goal}" in listed for goal in ("lab", "test", "test-all", "check", "site", "bench"))
+    assert all(f"make {goal}" in listed for goal in ("lab", "test", "test-all", "soak", "check", "site", "bench"))

@@ -4,11 +4,16 @@ import ast
 import re
 import subprocess
 import tomllib
+from collections import Counter
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from tests.conftest import REPO, needs
+
+pytestmark = pytest.mark.long
 
 AT_THE_TOP = {
     *("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
@@ -17,6 +22,7 @@ AT_THE_TOP = {
 }
 LONGEST_FILE = 400
 LONGEST_FUNCTION = 50
+WIDEST_FOLDER = 32
 
 
 @cache
@@ -42,6 +48,11 @@ def test_the_top_level_holds_only_the_names_that_a_reader_or_a_tool_needs():
 def test_no_file_is_too_long_to_read_in_one_sitting():
     lines = {str(path): text.count("\n") for path, text in sources()}
     assert {path: count for path, count in lines.items() if count > LONGEST_FILE} == {}
+
+
+def test_no_folder_of_the_package_has_more_modules_than_a_reader_can_survey():
+    modules = Counter(path.parent for path in files() if path.suffix == ".py" and path.parts[0] == "consensus_lab")
+    assert {str(folder): count for folder, count in modules.items() if count > WIDEST_FOLDER} == {}
 
 
 def test_no_function_is_longer_than_a_screen():

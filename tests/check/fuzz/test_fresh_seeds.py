@@ -1,4 +1,4 @@
-"""The reference protocols with random faults, on seeds that are new in each run (see `first_seed` in conftest.py)."""
+"""The reference protocols with random faults, on many new seeds in `make soak`, and on a fixed few in CI."""
 
 import pytest
 
@@ -14,7 +14,7 @@ SEEDS = {aimless: 2_500, menu_of: 500}
 
 @pytest.mark.parametrize("menu", SEEDS, ids=["any node", "aimed"])
 @pytest.mark.parametrize("name", LADDER)
-def test_the_reference_survives(name: str, menu, first_seed: int) -> None:
+def test_the_reference_survives(name: str, menu, first_seed: int, amount) -> None:
     campaign = usual_campaign(name, menu)
-    failure = campaign.run(range(first_seed, first_seed + SEEDS[menu]))
+    failure = campaign.run(range(first_seed, first_seed + amount(30, soak=SEEDS[menu])))
     assert failure is None, investigate(campaign.cast, failure)

@@ -11,11 +11,13 @@ from tests.zookeeper.quorum.test_changing_ensembles import storm_of_changes
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.parametrize("seed", range(60))
-def test_in_storms_servers_keep_what_they_promise(seed: int):
-    storm(seed, ROUGH if seed % 2 else STORMY, 150, ("n4",) if seed // 2 % 2 else ())
+def test_in_storms_servers_keep_what_they_promise(first_seed: int, amount):
+    for seed in range(first_seed, first_seed + amount(12, soak=60)):
+        print(f"seed {seed}")
+        storm(seed, ROUGH if seed % 2 else STORMY, 150, ("n4",) if seed // 2 % 2 else ())
 
 
-@pytest.mark.parametrize("seed", range(20))
-def test_members_change_in_storms(seed: int):
-    storm_of_changes(seed, 200)
+def test_members_change_in_storms(first_seed: int, amount):
+    for seed in range(first_seed, first_seed + amount(4, soak=20)):
+        print(f"seed {seed}")
+        storm_of_changes(seed, 200)

@@ -1,0 +1,86 @@
+"""Which tests `make test`, `make test-all` and `make soak` run, and how much random work they do.
+
+A test without a mark is quick and needs no program but Python. One marked `long` is left to `make test-all`, which CI
+runs. Both commands always play the same seeds, so the same code gets the same result.
+
+`make soak` looks for new bugs instead. It runs the tests that take the fixture `first_seed` or `amount`, from a new
+seed and with the larger amount, and those marked `soak`, which no other command runs.
+"""
+
+import shlex
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+QUICK = 1.0
+"""Seconds of processor time above which a test is reported as too slow for `make test`."""
+SOAKED = {"first_seed", "amount"}
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--first-seed", type=int, default=1, help="where the tests with random seeds begin")
+    parser.addoption("--soak", action="store_true", help="run only the tests that repeat random work, and much of it")
+
+
+@pytest.fixture
+def first_seed(request: pytest.FixtureRequest) -> int:
+    """Where a test with random seeds begins: at 1, but at a new number in each run of `make soak`."""
+    return request.config.getoption("--first-seed")
+
+
+@pytest.fixture
+def amount(request: pytest.FixtureRequest) -> Callable[..., int]:
+    """`amount(10, soak=100)`: how often a test repeats its work."""
+    return lambda sample, *, soak: soak if request.config.getoption("--soak") else sample
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """`make test` does not even import the long modules, which are a quarter of all."""
+    if config.option.markexpr != "not long" or collection_path.suffix != ".py":
+        return None
+    return "\npytestmark = pytest.mark.long\n" in collection_path.read_text("utf-8") or None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    def is_wanted(item: pytest.Item) -> bool:
+        only_soaked = item.get_closest_marker("soak") is not None
+        if config.getoption("--soak"):
+            return only_soaked or not SOAKED.isdisjoint(getattr(item, "fixturenames", ()))
+        return not only_soaked
+
+    config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
+    items[:] = filter(is_wanted, items)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
+    """Note the processor time in the report, which xdist carries to the process that prints the summary."""
+    begun = time.process_time()
+    try:
+        return (yield)
+    finally:
+        item.user_properties.append(("processor time", time.process_time() - begun))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Say how to repeat what a soak found, and name the tests that should be marked long. None fails for its time."""
+    stats, config = terminalreporter.stats, terminalreporter.config
+    failed = [report.nodeid for report in (*stats.get("failed", ()), *stats.get("error", ()))]
+    if config.getoption("--soak") and failed:
+        terminalreporter.section("to repeat a failure; then keep it as a fixed test (see CONTRIBUTING.md)")
+        for test in failed:
+            terminalreporter.line(repeating(test, config.getoption("--first-seed")))
+    quick = (report for report in stats.get("passed", ()) if not {"long", "soak"} & set(report.keywords))
+    seconds = {report.nodeid: dict(report.user_properties).get("processor time", 0) for report in quick}
+    slow = sorted(((took, test) for test, took in seconds.items() if took > QUICK), reverse=True)
+    if slow and not config.getoption("--soak"):
+        terminalreporter.section(f"over {QUICK:g} s of processor time: make them quicker, or mark them long")
+        for took, test in slow:
+            terminalreporter.line(f"{took:6.1f} s  {test}")
+
+
+def repeating(test: str, seed: int) -> str:
+    """The command that runs one test of a soak again."""
+    return shlex.join([".venv/bin/pytest", "--soak", f"--first-seed={seed}", test])
