@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.configuration.value_kinds import NO_METRICS, PROMETHEUS
-from consensus_lab.zookeeper.serve.errors import BrokenError, KerberosError, MissingError, ServeError
+from consensus_lab.zookeeper.serve.errors import BrokenError, DataDirError, KerberosError, MissingError, ServeError
 from consensus_lab.zookeeper.serve.monitoring import four_letter
 from consensus_lab.zookeeper.serve.monitoring.admin import AdminServer
 from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
@@ -43,6 +43,7 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 LOG = logging.getLogger("consensus_lab.serve")
 LARGEST_RESTORE = 1 << 30  # bytes; the largest snapshot that the admin server accepts
+LOCK_TRIES, LOCK_AGAIN = 40, 0.05  # attempts to lock the data folders, and seconds between them
 
 
 class Log(Protocol):
@@ -75,6 +76,7 @@ class Standalone(Statistics):
         """Execute all steps of the start. Raises ServeError. Call `stop` afterwards also if this fails."""
         asyncio.get_running_loop().set_exception_handler(self._broken)
         self._read_configuration()
+        await self._take_folders()
         self._start_purging()
         self._start_statistics()
         recovered = self._load_data()
@@ -95,8 +97,23 @@ class Standalone(Statistics):
             LOG.warning("configuration: %s", remark)
         self.users = self._read_users()
         self.words = four_letter.allowed_words(settings.four_letter_words, read_only_mode=settings.read_only_mode)
-        self.folder.open(autocreate=settings.autocreate_data_dir)
-        self._endings.enter_context(self.folder.locked(LOG.warning))
+
+    async def _take_folders(self) -> None:
+        """Open and lock the data folders. Raises DataDirError if another server keeps them locked.
+
+        The lock may outlive a killed server by a moment: the kernel frees a process's memory before it closes its
+        files, and a child that was just forked for a snapshot has copies of them. The same holds for the listening
+        sockets. So a start right after kill -9 waits here, and then finds its ports free, too.
+        """
+        self.folder.open(autocreate=self.settings.autocreate_data_dir)
+        for tries_left in reversed(range(LOCK_TRIES)):
+            try:
+                self._endings.enter_context(self.folder.locked(LOG.warning))
+                break
+            except DataDirError:
+                if not tries_left:
+                    raise
+                await asyncio.sleep(LOCK_AGAIN)
         self.folder.sweep()
 
     def _read_users(self) -> Mapping[str, str] | None:

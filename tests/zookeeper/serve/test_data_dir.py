@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.zookeeper.serve import standalone
 from consensus_lab.zookeeper.serve.errors import DataDirError
 from consensus_lab.zookeeper.serve.storage import data_dir
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
@@ -121,7 +122,10 @@ def test_every_folder_that_is_made_is_synced_into_its_parent(tmp_path: Path, mon
     assert set(synced) == {tmp_path, tmp_path / "a", tmp_path / "a" / "b"}
 
 
-def test_a_second_server_leaves_the_first_ones_unfinished_snapshot_alone(tmp_path: Path) -> None:
+def test_a_second_server_leaves_the_first_ones_unfinished_snapshot_alone(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(standalone, "LOCK_AGAIN", 0)
     with serving(tmp_path) as server:
         unfinished = server.server.folder.snapshot_dir / ".snapshot.5.tmp"
         unfinished.touch()

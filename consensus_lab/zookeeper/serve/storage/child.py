@@ -25,16 +25,22 @@ YIELDING = 10  # niceness: if all cores are busy, clients go first, and the chil
 async def in_child(work: Callable[[], object], waiting: Executor) -> None:
     """Run `work` in a child process, and wait for it in a thread.
 
-    Raises OSError if `work` did. Cancelling this ends the child.
+    Raises OSError if `work` did. Cancelling this ends the child, and waits until it is gone.
+
+    That wait matters. Until a child first gets a processor, it shares all descriptors of the server: the lock of the
+    data folder, and the listening sockets. A killed child needs a processor, too, before it lets go of them. If the
+    server ended earlier, the next one would find its folder and its ports in use.
     """
     pid = fork()
     if pid == 0:
         live(work)
+    ended = asyncio.get_running_loop().run_in_executor(waiting, os.waitpid, pid, 0)
     try:
-        _, status = await asyncio.get_running_loop().run_in_executor(waiting, os.waitpid, pid, 0)
+        _, status = await asyncio.shield(ended)  # a thread would drop a cancelled job that it has not begun
     except asyncio.CancelledError:
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
+        await asyncio.wait([ended])
         raise
     code = os.waitstatus_to_exitcode(status)
     if code:
