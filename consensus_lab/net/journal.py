@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.net.codec import Codec
+from consensus_lab.net.disk import datasync, fsync
 from consensus_lab.net.errors import (
     JournalCorruptError,
     JournalError,
@@ -32,8 +33,6 @@ from consensus_lab.net.errors import (
     MalformedError,
 )
 from consensus_lab.net.journal_format import MAGIC, framed, next_intact, scan, unfinished_magic
-
-datasync = getattr(os, "fdatasync", os.fsync)  # macOS has no fdatasync
 
 
 class Journal:
@@ -122,8 +121,8 @@ class Journal:
         """Sync everything that was found before it is used. Its writer may have died before its own fsync."""
         directory = os.open(self.path.parent, os.O_RDONLY)
         try:
-            os.fsync(self._file)
-            os.fsync(directory)  # otherwise a crash could remove the whole file
+            fsync(self._file)
+            fsync(directory)  # otherwise a crash could remove the whole file
         except OSError as error:
             raise self._failure(error) from error
         finally:
@@ -170,7 +169,7 @@ class Journal:
     def _truncate(self, size: int) -> None:
         try:
             os.ftruncate(self._file, size)
-            os.fsync(self._file)
+            fsync(self._file)
         except OSError as error:
             raise self._failure(error) from error
 

@@ -11,12 +11,12 @@ Apache's servers read and write the same files. (QuorumPeerConfig.java, writeDyn
 from __future__ import annotations
 
 import logging
-import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.net.disk import fsync
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import (
     BLANKS,
@@ -140,6 +140,6 @@ def write_whole(path: Path, text: str) -> None:
     with temporary.open("wb") as file:
         file.write(text.encode("latin-1", "replace"))
         file.flush()
-        os.fsync(file.fileno())
+        fsync(file.fileno())
     temporary.rename(path)
     sync_folder(path.parent)

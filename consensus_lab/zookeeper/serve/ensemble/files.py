@@ -12,7 +12,6 @@ message depends on are durable. (Apache: FileTxnSnapLog.java, QuorumPeer.writeLo
 
 from __future__ import annotations
 
-import os
 import zlib
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -22,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.kernel.bad_input import cited
+from consensus_lab.net.disk import fsync
 from consensus_lab.protocols.zab.messages import (
     AcceptedEpoch,
     CurrentEpoch,
@@ -147,7 +147,7 @@ def write_number(path: Path, number: int) -> None:
     with temporary.open("w") as file:
         file.write(str(number))
         file.flush()
-        os.fsync(file.fileno())
+        fsync(file.fileno())
     temporary.rename(path)
     sync_folder(path.parent)
 

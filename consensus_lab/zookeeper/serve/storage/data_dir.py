@@ -17,6 +17,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from consensus_lab.net.disk import fsync
 from consensus_lab.zookeeper.serve.errors import DataDirError, DiskError
 
 LOG = re.compile(r"log\.([0-9a-f]{1,16})")
@@ -176,7 +177,7 @@ def sync_file(path: Path) -> None:
     try:
         descriptor = os.open(path, os.O_RDONLY)
         try:
-            os.fsync(descriptor)
+            fsync(descriptor)
         finally:
             os.close(descriptor)
     except OSError as error:

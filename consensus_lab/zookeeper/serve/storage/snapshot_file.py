@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from consensus_lab.net.journal import datasync
+from consensus_lab.net.disk import datasync, fsync
 from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
@@ -186,7 +186,7 @@ def opened(path: Path) -> IO[bytes] | gzip.GzipFile | snappy.SnappyFile:
 def finish(temporary: Path, target: Path) -> Path:
     """Make a written snapshot durable, and then rename it."""
     with temporary.open("r+b") as file:
-        os.fsync(file.fileno())
+        fsync(file.fileno())
     temporary.rename(target)
     sync_folder(target.parent)
     return target

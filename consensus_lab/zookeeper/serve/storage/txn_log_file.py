@@ -11,7 +11,7 @@ import os
 from collections.abc import Sequence
 from time import monotonic
 
-from consensus_lab.net.journal import datasync
+from consensus_lab.net.disk import datasync, fsync
 from consensus_lab.zookeeper.core.txn_log_format import HEADER, end_of, entry, padded_size, zxid_of
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
@@ -100,4 +100,4 @@ def truncate(folder: DataDir, zxid: int) -> None:
     data = first.path.read_bytes()
     with open(first.path, "r+b") as file:
         file.truncate(end_of(data, zxid))
-        os.fsync(file.fileno())
+        fsync(file.fileno())
