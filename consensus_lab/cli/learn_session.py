@@ -18,6 +18,7 @@ from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 
@@ -215,9 +216,7 @@ class LearnSession:
 
 def open_screen(command: str) -> list[str]:
     """Open the stepping screen, and come back when it is closed."""
-    import shlex
-
-    done = subprocess.run([sys.executable, "-m", "consensus_lab", *shlex.split(command)], check=False)
+    done = subprocess.run([sys.executable, "-m", "consensus_lab", *words_of(command)], check=False)
     return [] if done.returncode == 0 else [f"consensus-lab {command} ended with exit code {done.returncode}"]
 
 

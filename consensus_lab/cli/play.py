@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -12,6 +11,7 @@ import click
 
 from consensus_lab.cli import USAGE, example, fail, is_terminal
 from consensus_lab.cli.arguments import ScenarioName
+from consensus_lab.language.command_lines import shell_line
 from consensus_lab.scenarios.targets import refuse_unknown
 
 
@@ -77,4 +77,4 @@ def serve(words: Sequence[str], port: int) -> None:
 
     refuse_taken(port)
     click.echo(f"Open http://{HOST}:{port} in a browser. Ctrl-C ends it.")
-    ScreenServer(shlex.join([sys.executable, "-m", "consensus_lab", "play", *words]), port).serve()
+    ScreenServer(shell_line([sys.executable, "-m", "consensus_lab", "play", *words]), port).serve()

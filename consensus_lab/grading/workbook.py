@@ -6,7 +6,6 @@ A student's text is never lost: a file is copied to .consensus-lab/backups befor
 from __future__ import annotations
 
 import os
-import shlex
 import shutil
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -19,6 +18,7 @@ from consensus_lab.grading.exercise_text import with_class_of
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson, lesson_of
 from consensus_lab.grading.progress import Progress
 from consensus_lab.grading.reports import Report
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim.trace_files import write_whole
 
@@ -55,7 +55,7 @@ class Workbook:
         """The name of this copy for commands: its folder, or the file if its name is not exercise.py."""
         if not self.started:
             return self.lesson.name
-        return shlex.quote(str(self.exercise.parent if self.exercise.name == "exercise.py" else self.exercise))
+        return shell_word(self.exercise.parent if self.exercise.name == "exercise.py" else self.exercise)
 
     # -- progress ----------------------------------------------------------------------------------------------------
 

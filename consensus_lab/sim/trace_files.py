@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass, replace
@@ -12,6 +11,7 @@ from pathlib import Path
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted, unquoted
 from consensus_lab.kernel.trace import Header, header_for
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.sim import WorldTrace
 
 
@@ -95,4 +95,4 @@ def not_kept(error: Exception) -> str:
 def command(path: Path, step: int) -> str:
     """The command that opens the screen at a step of a trace."""
     near = os.path.relpath(path) if path.resolve().is_relative_to(Path.cwd()) else str(path)
-    return f"consensus-lab play {shlex.quote(near)} --step {step}"
+    return f"consensus-lab play {shell_word(near)} --step {step}"

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-import shlex
 import traceback
 from itertools import count
 from pathlib import Path
 
 from consensus_lab.kernel.trace import header_for
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_files
 from consensus_lab.scenarios.saved_scenario import python_text
@@ -17,6 +17,9 @@ from consensus_lab.sim import WorldTrace
 from consensus_lab.sim.trace_files import portable
 from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.session import Session
+
+IN_NO_FILE_NAME = re.compile(r'[<>:"\\|?*]')
+"""On Windows. A session is named FILE.py:RECIPE, and there a colon would hide the trace in a stream of FILE.py."""
 
 
 def save(session: Session, branch: Branch | None = None) -> Path:
@@ -44,7 +47,7 @@ def save_as_test(session: Session) -> Path:
 
 def free_path(session: Session, suffix: str) -> Path:
     """A file of this session that does not exist yet: ``commits-1.trace``, or ``test_commits_1.py`` for pytest."""
-    stem = Path(session.name).name.removesuffix(".trace").removesuffix(".py")
+    stem = IN_NO_FILE_NAME.sub("-", Path(session.name).name.removesuffix(".trace").removesuffix(".py"))
     names = (f"{stem}-{number}" for number in count(1))
     if suffix == "py":
         names = (re.sub(r"\W", "_", f"test_{name}") for name in names)
@@ -80,7 +83,7 @@ def rescue(session: Session, error: Exception) -> ScreenFailed:
         report.write_text("".join(traceback.format_exception(error)), encoding="utf-8")
         lines.append(tr("Its traceback is in {report}.", report=report))
         for branch in session.branches:
-            path = shlex.quote(str(save(session, branch)))
+            path = shell_word(save(session, branch))
             lines.append(tr("Branch '{name}' is saved: consensus-lab play {path}", name=branch.name, path=path))
     except (OSError, BadInput) as failure:
         lines.append(tr("Not everything could be saved: {failure}.", failure=failure))

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable
 from pathlib import Path
 
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.actions.base import ModelApp
@@ -62,4 +62,4 @@ class BranchActions(ModelApp):
         except (OSError, BadInput) as error:
             self.say(tr("Cannot save this branch here: {error}.", error=getattr(error, "strerror", None) or error))
         else:
-            self.say(told.format(path=shlex.quote(str(path))))
+            self.say(told.format(path=shell_word(path)))

@@ -243,7 +243,8 @@ class LocalEnsemble:
 def refuse_taken(port: int) -> None:
     """Raise BadInput if the port is in use."""
     with socket.socket() as asked:
-        asked.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        if sys.platform != "win32":  # there this option lets a socket take a port that is in use
+            asked.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             asked.bind((HOST, port))
         except (OSError, OverflowError) as error:
