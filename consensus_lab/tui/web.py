@@ -13,6 +13,7 @@ from aiohttp import web
 from textual_serve.server import Server
 
 HOST = "127.0.0.1"
+USUAL_PORT = 80  # browsers leave it out of names
 FOREIGN_FONT = re.compile(r"<link[^>]*fonts\.googleapis\.com[^>]*>")
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
@@ -36,12 +37,18 @@ class ScreenServer(Server):
 
     @web.middleware
     async def check(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Refuse requests that another site makes, by the name that they use or by their origin."""
-        own = {f"{name}:{self.port}" for name in (HOST, "localhost")}
-        origin = request.headers.get("Origin", "").partition("://")[2]
-        if request.host not in own or (origin and origin not in own):
+        """Refuse requests that another site makes, by the name that they use or by their origin.
+
+        A browser names no origin when the user opens the page. It names the origin ``null`` for a sandboxed frame,
+        which any site can make. No other site may show the page in a frame either: it could lure keys into it.
+        """
+        ports = (f":{self.port}", "") if self.port == USUAL_PORT else (f":{self.port}",)
+        own = {f"http://{name}{port}" for name in (HOST, "localhost") for port in ports}
+        asked = f"http://{request.headers.get('Host', '')}"
+        if not own >= {asked, request.headers.get("Origin", asked)}:
             raise web.HTTPForbidden(text=f"Open http://{HOST}:{self.port} instead.")
         response = await handler(request)
         if isinstance(response, web.Response) and response.content_type == "text/html" and response.text:
+            response.headers["Content-Security-Policy"] = "frame-ancestors 'none'"
             response.text = FOREIGN_FONT.sub("", response.text)
         return response

@@ -47,10 +47,13 @@ async def _use(address: str) -> None:
         page = await (await browser.get(address)).text()
         assert "textual.js" in page
         assert "googleapis" not in page
-        foreign = await browser.get(address, headers={"Origin": "http://elsewhere.example"})
-        renamed = await browser.get(address, headers={"Host": "elsewhere.example"})
-        assert (foreign.status, renamed.status) == (403, 403)
-        async with browser.ws_connect(f"{address}/ws?width=100&height=30") as screen:
+        assert (await browser.get(address)).headers["Content-Security-Policy"] == "frame-ancestors 'none'"
+        for origin in ("http://elsewhere.example", "null", "", "file://", address.replace("http", "https")):
+            assert (await browser.get(f"{address}/ws", headers={"Origin": origin})).status == 403, origin
+        renamed = {"Host": "elsewhere.example", "Origin": "http://elsewhere.example"}
+        assert (await browser.get(address, headers=renamed)).status == 403
+        assert (await browser.get(address, headers={"Host": "elsewhere.example"})).status == 403
+        async with browser.ws_connect(f"{address}/ws?width=100&height=30", origin=address) as screen:
             seen = b""
             while b"step 0/15" not in seen:
                 seen += await _received(screen)
