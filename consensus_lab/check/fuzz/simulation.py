@@ -82,15 +82,16 @@ class Run(ABC):
         self._numbers = 0
         self._timers: dict[Event, int] = {}  # the running timers, each with the number of its entry
         self._waiting: dict[Address, list[tuple[int, Action, Any]]] = {}  # the events that were due for an absent node
-        self._begin(nodes.begin())
-        self.claims = ClaimMonitor(self, claims)
+        beginning = nodes.begin()
+        self.states = dict(beginning.states)
+        self.journals = dict(beginning.journals)
+        self.decisions = beginning.decisions
+        self.claims = ClaimMonitor(self, claims)  # before anything is sent: a fault may hit the first message
+        self._begin(beginning)
         self.claims.check()
 
     def _begin(self, beginning: Beginning) -> None:
         """Start as a `World` does: disks write, timers run, messages and requests are on their way."""
-        self.states = dict(beginning.states)
-        self.journals = dict(beginning.journals)
-        self.decisions = beginning.decisions
         for me, state in self.states.items():
             if state.unwritten:
                 self.pending += 1
