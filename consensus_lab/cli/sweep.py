@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from itertools import product
 from pathlib import Path
 from typing import Any, TypeVar
@@ -12,6 +12,7 @@ import click
 
 from consensus_lab.cli import BROKEN, example
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.grade import MEMORY, PATIENCE
 from consensus_lab.kernel.trace import BadText
 from consensus_lab.language.sentences import in_clauses
@@ -233,7 +234,7 @@ def engine_of(options: dict[str, Any]) -> Engine:
 
 def carry_out(
     work: Work,
-    items: Iterable[Any],
+    items: Collection[Any],
     options: dict[str, Any],
     batch: int | None = None,
     kept: KeptResults | None = None,
@@ -243,9 +244,14 @@ def carry_out(
     if options["scheduler"]:
         click.echo(f"connecting to {engine} ...", err=True)
     sweep = Sweep(work, engine, kept.tally() if kept else Tally())
-    sweep.run(items, batch=options["batch"] or batch, tell=each_time(kept.add if kept else None, live_line()))
-    if sys.stderr.isatty():
-        click.echo("\r\033[K", nl=False, err=True)
+    with ProgressLine(sweep.tally.done + len(items)) as progress:
+
+        def tell(sweep: Sweep) -> None:
+            if kept:
+                kept.add(sweep)
+            progress.show(f"{len(sweep.tally.failures):,} failed, {sweep.seconds:.0f} s", sweep.tally.done)
+
+        sweep.run(items, batch=options["batch"] or batch, tell=tell)
     for line in report_lines(sweep):
         click.echo(in_clauses(line))
     for path, form in ((options["json_file"], as_json), (options["csv_file"], as_csv)):
@@ -254,24 +260,3 @@ def carry_out(
     if sweep.complete and sweep.refuted:
         sys.exit(BROKEN)
     sys.exit(0 if sweep.complete and not sweep.tally.failures else INCOMPLETE)
-
-
-def each_time(*told: Callable[[Sweep], None] | None) -> Callable[[Sweep], None]:
-    """Call all of these with the results so far."""
-
-    def tell(sweep: Sweep) -> None:
-        for each in filter(None, told):
-            each(sweep)
-
-    return tell
-
-
-def live_line() -> Callable[[Sweep], None] | None:
-    """A function that shows the progress on one line; None if standard error is not a terminal."""
-    if not sys.stderr.isatty():
-        return None
-    return lambda sweep: click.echo(
-        f"\r\033[K{sweep.tally.done:,} done, {len(sweep.tally.failures):,} failed, {sweep.seconds:.0f} s",
-        nl=False,
-        err=True,
-    )

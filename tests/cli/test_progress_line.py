@@ -1,0 +1,93 @@
+"""The progress line: what it draws on a terminal, and that it leaves nothing behind."""
+
+import io
+import sys
+import threading
+from collections.abc import Callable
+
+import pytest
+from click import unstyle
+
+from consensus_lab.cli import main, progress_line
+from consensus_lab.cli.progress_line import ProgressLine
+
+ERASE_LINE, HIDE_CURSOR, SHOW_CURSOR = "\x1b[2K", "\x1b[?25l", "\x1b[?25h"
+
+
+class Screen(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+@pytest.fixture
+def attach(monkeypatch: pytest.MonkeyPatch) -> Callable[[], Screen]:
+    """Makes standard error a terminal. A test calls it, because pytest replaces the stream after the fixtures."""
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr(progress_line, "EVERY", 0)
+
+    def attached() -> Screen:
+        monkeypatch.setattr("sys.stderr", screen := Screen())
+        return screen
+
+    return attached
+
+
+def test_text_is_drawn_as_it_is_and_erased_also_after_ctrl_c(attach: Callable[[], Screen]):
+    screen = attach()
+    with pytest.raises(KeyboardInterrupt), ProgressLine() as line:  # noqa: PT012
+        line.show("[/bold] :smile: {x}")
+        raise KeyboardInterrupt
+    assert "[/bold] :smile: {x}" in screen.getvalue()
+    assert screen.getvalue().endswith(ERASE_LINE)
+
+
+@pytest.mark.parametrize(("at_first", "later"), [(7, None), (None, 7)])
+def test_a_total_is_shown_with_what_is_done(attach: Callable[[], Screen], at_first: int | None, later: int | None):
+    screen = attach()
+    with ProgressLine(at_first) as line:
+        line.show("first", 2, later)
+        line.show("second", 3, later)
+        assert all(part in unstyle(screen.getvalue()) for part in ("2/7", "first", "3/7", "second"))
+
+
+def test_a_fork_or_a_kill_finds_nothing_changed(attach: Callable[[], Screen]):
+    screen = attach()
+    before = (sys.stdout, sys.stderr, set(threading.enumerate()))
+    with ProgressLine(2) as line:
+        line.show("working")
+        assert (sys.stdout, sys.stderr) == before[:2]
+        assert set(threading.enumerate()) <= before[2]
+        assert screen.getvalue().rfind(SHOW_CURSOR) > screen.getvalue().rfind(HIDE_CURSOR)
+
+
+def test_it_is_not_drawn_more_often_than_allowed(attach: Callable[[], Screen], monkeypatch: pytest.MonkeyPatch):
+    screen = attach()
+    monkeypatch.setattr(progress_line, "EVERY", float("inf"))
+    with ProgressLine() as line:
+        line.show("first")
+        line.show("second")
+    assert "first" in screen.getvalue()
+    assert "second" not in screen.getvalue()
+
+
+def test_a_terminal_that_cannot_erase_gets_nothing(attach: Callable[[], Screen], monkeypatch: pytest.MonkeyPatch):
+    screen = attach()
+    monkeypatch.setenv("TERM", "dumb")
+    with ProgressLine() as line:
+        line.show("working")
+    assert screen.getvalue() == ""
+
+
+def test_a_pipe_gets_nothing(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    with ProgressLine(2) as line:
+        line.show("working")
+    assert capsys.readouterr() == ("", "")
+
+
+def test_a_sweep_shows_how_many_of_its_items_are_done(attach: Callable[[], Screen]):
+    screen = attach()
+    with pytest.raises(SystemExit, match="0"):
+        main(["sweep", "seeds", "two-phase-commit", "--seeds", "3", "--workers", "1", "--batch", "1"])
+    assert all(part in unstyle(screen.getvalue()) for part in ("1/3", "3/3", "0 failed"))
