@@ -21,29 +21,41 @@ from consensus_lab import __version__
 from consensus_lab.cli.plain_signs import print_plainer_signs
 from consensus_lab.language.catalogue import choose, languages
 
-VERBS = {
-    "play": "Step through a scenario or a trace on the screen.",
-    "scenarios": "List the scenarios.",
-    "run": "Run a scenario without the screen, or as real processes.",
-    "check": "Search every schedule of a protocol (model checking).",
-    "contrast": "Run the same faults on every protocol, in one table.",
-    "fuzz": "Run a protocol many times with random faults.",
-    "lint": "Find clocks, random numbers and other hidden inputs.",
-    "linearizable": "Check whether a history of client calls is linearizable.",
-    "sweep": "Run many checks in parallel; grade a class.",
-    "replay": "Repeat a recorded trace with the code as it is now.",
-    "learn": "Work through a lesson, with hints and solutions.",
-    "grade": "Grade a lesson or a file of exercises.",
-    "lesson": "Check a lesson of your own before students get it.",
-    "kit": "Make an autograder for Gradescope or GitHub.",
-    "new": "Write the first files of a protocol or a lesson of your own.",
-    "zk": "Run a ZooKeeper server, or talk to one.",
-    "completion": "Print the completion script for your shell.",
+HEADINGS = {
+    "Watch": {
+        "play": "Step through a scenario or a trace on the screen.",
+        "scenarios": "List the scenarios.",
+        "run": "Run a scenario without the screen, or as real processes.",
+        "replay": "Repeat a recorded trace with the code as it is now.",
+        "contrast": "Run the same faults on every protocol, in one table.",
+    },
+    "Learn": {
+        "learn": "Work through a lesson, with hints and solutions.",
+        "grade": "Grade a lesson or a file of exercises.",
+        "completion": "Print the completion script for your shell.",
+    },
+    "Check": {
+        "check": "Search every schedule of a protocol (model checking).",
+        "fuzz": "Run a protocol many times with random faults.",
+        "sweep": "Run many checks in parallel; grade a class.",
+        "lint": "Find clocks, random numbers and other hidden inputs.",
+        "linearizable": "Check whether a history of client calls is linearizable.",
+    },
+    "Teach": {
+        "new": "Write the first files of a protocol or a lesson of your own.",
+        "lesson": "Check a lesson of your own before students get it.",
+        "kit": "Make an autograder for Gradescope or GitHub.",
+    },
+    "ZooKeeper": {
+        "zk": "Run a ZooKeeper server, or talk to one.",
+    },
 }
+"""The commands with their short help texts, as `--help` lists them."""
+VERBS = {verb: text for verbs in HEADINGS.values() for verb, text in verbs.items()}
 BROKEN, USAGE, INTERRUPTED, UNREAD = 1, 2, 130, 141
 """Exit codes: a check failed; invalid input; Ctrl-C; a closed pipe."""
-NOT_ON_WINDOWS = ("fcntl", "readline", "resource")
-"""Modules of Python that real processes, the server and its shell need."""
+NOT_ON_WINDOWS = ("fcntl", "resource")
+"""Modules of Python that real processes and the server need."""
 EXIT_CODES = (
     "0    success",
     "1    a check failed: an invariant is violated, or a test fails",
@@ -85,8 +97,15 @@ class LazyGroup(click.Group):
             raise click.UsageError(f"{error.message}{meant}", ctx) from None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl(list(VERBS.items()))
+        widest = max(map(len, VERBS))  # so that the texts under all headings begin in one column
+        for heading, verbs in HEADINGS.items():
+            with formatter.section(heading):
+                formatter.write_dl([(verb.ljust(widest), text) for verb, text in verbs.items()])
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Not indented, or the examples would seem to belong to the last heading."""
+        formatter.write_paragraph()
+        formatter.write_text(self.epilog or "")
 
     def invoke(self, ctx: click.Context) -> object:
         ctx.meta[BEGUN] = time.monotonic()

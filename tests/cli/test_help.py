@@ -1,0 +1,20 @@
+"""`consensus-lab --help` lists every command once, under one of five headings."""
+
+import re
+from pathlib import Path
+
+from click.testing import CliRunner
+
+from consensus_lab import cli
+
+DEFINES_A_COMMAND = re.compile(r"^(def command\(|command\b[^\n]*=)", re.MULTILINE)
+
+
+def test_every_command_has_one_of_five_headings():
+    shown = CliRunner().invoke(cli.main, ["--help"]).output
+    sections = dict(re.findall(r"^(\w+):\n((?:  .*\n)+)", shown, re.MULTILINE))
+    assert list(sections) == ["Options", "Watch", "Learn", "Check", "Teach", "ZooKeeper", "Examples"]
+    del sections["Options"], sections["Examples"]
+    listed = re.findall(r"^  (\w+) ", "".join(sections.values()), re.MULTILINE)
+    modules = Path(cli.__file__).parent.glob("*.py")
+    assert sorted(listed) == sorted(path.stem for path in modules if DEFINES_A_COMMAND.search(path.read_text("utf-8")))
