@@ -3,64 +3,71 @@
 from __future__ import annotations
 
 import os
-import sys
-import time
+import signal
+from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from functools import partial
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from prompt_toolkit.input import Input
 
 Read = Callable[[float], str]
-"""Waits for a key for this number of seconds. Returns an empty text if no key was pressed."""
+"""Waits for a key for at most this number of seconds. Returns an empty text if no key was pressed."""
+
+CTRL_C, CTRL_Z, ESCAPE = "\x03", "\x1a", "\x1b"
+
+_typed_ahead: deque[str] = deque()
+"""The terminal gives all waiting keys at once. They wait here for their turn, also for a later `single_keys`."""
 
 
 @contextmanager
 def single_keys() -> Iterator[Read]:
-    """Let the terminal give each key at once, without Enter. Ctrl-C works as usual."""
-    try:
-        import termios
-        import tty
-    except ImportError:  # on Windows
-        yield _read_on_windows
-        return
-    import select
+    """Let the terminal give each key at once, without Enter. Ctrl-C and Ctrl-Z work as usual."""
+    from prompt_toolkit.input import create_input
 
-    def read(seconds: float) -> str:
-        ready, _, _ = select.select([terminal], [], [], seconds)
-        return (
-            whole_key(lambda: os.read(terminal, 1) if select.select([terminal], [], [], 0)[0] else b"") if ready else ""
-        )
-
-    terminal = sys.stdin.fileno()
-    before = termios.tcgetattr(sys.stdin)
-    try:
-        tty.setcbreak(sys.stdin, termios.TCSADRAIN)  # what was typed meanwhile is kept
-        yield read
-    finally:
-        termios.tcsetattr(sys.stdin, termios.TCSADRAIN, before)
+    terminal = create_input()
+    with terminal.raw_mode():
+        yield partial(_read, terminal)
 
 
-def whole_key(more: Callable[[], bytes]) -> str:
-    """One key, from the bytes that it sends: a character, or a sequence that begins with Escape, as of an arrow.
+def _read(terminal: Input, seconds: float) -> str:
+    """The next key. In raw mode Ctrl-C and Ctrl-Z arrive as keys, not as signals. Raises EOFError after a hang-up."""
+    if not _typed_ahead:
+        _wait_for_input(terminal, seconds)
+        _typed_ahead.extend(_waiting_keys(terminal))
+    if terminal.closed:
+        raise EOFError
+    key = _typed_ahead.popleft() if _typed_ahead else ""
+    if key == CTRL_C:
+        raise KeyboardInterrupt
+    if key == CTRL_Z and hasattr(signal, "SIGTSTP"):
+        with terminal.cooked_mode():
+            os.kill(0, signal.SIGTSTP)  # the whole process group, as the terminal does
+    return key
 
-    `sys.stdin` is not asked, because it would read ahead, and `select` does not see what it holds.
+
+def _wait_for_input(terminal: Input, seconds: float) -> None:
+    """Only an event loop can wait for prompt_toolkit's input on every system."""
+    import asyncio
+
+    async def wait() -> None:
+        ready = asyncio.Event()
+        with terminal.attach(ready.set), suppress(TimeoutError):
+            await asyncio.wait_for(ready.wait(), seconds)
+
+    asyncio.run(wait())
+
+
+def _waiting_keys(terminal: Input) -> list[str]:
+    """The text that each waiting key has sent.
+
+    prompt_toolkit divides Alt-Q, and any sequence that it does not know, into Escape and plain characters. Those stay
+    together here, or they would act as if they had been typed.
     """
-    typed = more()
-    if typed == b"\x1b":
-        typed += more()
-        if typed[1:] in (b"[", b"O"):
-            while (last := more()) and not b"@" <= last <= b"~":
-                typed += last
-            typed += last
-    elif typed >= b"\xc0":  # in UTF-8, the first byte tells how many follow
-        typed += b"".join(more() for _ in range(1 + (typed >= b"\xe0") + (typed >= b"\xf0")))
-    return typed.decode("utf-8", errors="replace")
-
-
-def _read_on_windows(seconds: float) -> str:
-    import msvcrt
-
-    end = time.monotonic() + seconds
-    while not msvcrt.kbhit():  # type: ignore[attr-defined]
-        if time.monotonic() > end:
-            return ""
-        time.sleep(0.05)
-    return str(msvcrt.getwch())  # type: ignore[attr-defined]
+    keys = [press.data for press in terminal.read_keys() + terminal.flush_keys() if press.data]
+    if ESCAPE in keys:
+        first = keys.index(ESCAPE)
+        keys[first:] = ["".join(keys[first:])]
+    return keys
