@@ -2,8 +2,8 @@
 
 Begin with `explore`: ``explore(cast, crashes=1).always()``. A verdict is a proof within its bound, or a run that
 refutes the claim, or neither. It names what the bound leaves out: timers fire at any time unless they are counted; at
-most `copies` equal messages are in flight; the order in which different nodes decided is kept only if `commute` is
-given.
+most `copies` equal messages are in flight. A search keeps whatever its claims read, such as the order in which
+different nodes decided. A claim that reads something that it cannot keep is not judged.
 
 How it works, from the bottom up:
 
@@ -15,6 +15,7 @@ How it works, from the bottom up:
 - `engine.search`, `numpy_search`, `depth_first`: the search loops. They add integers and look them up.
 - `engine.state_view`, `claim_evaluator`: what a claim sees of a state. It is asked once for all states that look the
   same.
+- `engine.kept`, `judging`: a search begins again when a claim reads something that it did not keep.
 - `engine.threads`, `helper_processes`: share the arrays and the claims of one search among several cores.
 - `symmetry`, `engine.partial_order`: search fewer states, on request.
 - `liveness`: whether every fair run reaches a goal.

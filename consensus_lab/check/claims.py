@@ -76,4 +76,9 @@ def as_invariant(claim: Invariant | Predicate) -> Invariant:
     """An invariant as it is. A predicate becomes one whose witness is that it does not hold."""
     if isinstance(claim, Invariant):
         return claim
-    return Invariant("CLAIM", in_words(claim), lambda view: None if claim(view) else "it does not hold")
+
+    def check(view: View) -> str | None:
+        return None if claim(view) else "it does not hold"
+
+    check.__module__ = getattr(claim, "__module__", "")  # whose claim it is: see `engine.kept.is_shipped`
+    return Invariant("CLAIM", in_words(claim), check)

@@ -21,7 +21,6 @@ REFUSED = (
     (("partial order",), ("network set", "network fifo"), "it works on a bag network only"),
     (ORDERS, ("engine numpy",), "numpy searches whole levels"),
     (("depth first",), ("steps",), "it would miss the states behind one that it first reaches late"),
-    (("commute",), ("late timers",), "the order of decisions is not kept for timers that fire late"),
     (("after",), ("network set",), "all messages sent before would still have to be in flight"),
 )
 """Each of the first settings is refused with any of the second, for this reason."""

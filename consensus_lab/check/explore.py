@@ -23,8 +23,8 @@ from consensus_lab.check.claims import (
 from consensus_lab.check.compatibility import REDUCTIONS, refuse_conflicts
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget, NetworkKind, Timers
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.decision_order import Commute
 from consensus_lab.check.engine.depth_first import DepthFirst, Order, RandomWalks
+from consensus_lab.check.engine.kept import Aspects
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
 from consensus_lab.check.engine.search import INTERRUPT, Progress
@@ -38,8 +38,9 @@ from consensus_lab.check.engine.select_engine import (
     usable_cores,
 )
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import Aspect, AspectNotKept, Sees
+from consensus_lab.check.engine.state_view import Sees
 from consensus_lab.check.engine.unbounded_fields import suspects
+from consensus_lab.check.judging import delivering_all, judged
 from consensus_lab.check.liveness.eventually import Eventually, LivenessSearch, extra_bounds
 from consensus_lab.check.liveness.fair_cycles import tell_run
 from consensus_lab.check.liveness.fairness import Fairness
@@ -49,6 +50,7 @@ from consensus_lab.check.symmetry.orbits import freeze_by_destination
 from consensus_lab.check.symmetry.symmetric_search import search_up_to_symmetry
 from consensus_lab.check.verdict import Falsified, NotProved, Ruling, Verdict
 from consensus_lab.kernel import Cast, Invariant, Links
+from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import RuleFailed, WorldStep
 
 Reduction = Callable[[Space, Callable[[], ClaimEvaluator], Budget, Tell], tuple[Searching, str]]
@@ -89,8 +91,8 @@ def explore(
       `skip_ignored`: see `bounds.Bound`.
     - `states`, `seconds`, `memory` (megabytes of this process): limits. If one is reached, nothing is proved.
     - `prune`: a predicate; the search does not go on from states where it holds.
-    - `commute`: whether two decisions of different nodes may be seen in either order. By default all may, and a node
-      that decides the same twice in a row is seen to decide once.
+    - `commute`: whether two decisions of different nodes may be seen in either order. By default the search keeps
+      as much of their order as the claims read.
     - `sees`: the fields of a process that the claims read, as a value, so that they are asked less often. The search
       learns by itself which processes, journals and decisions they read.
     - `engine`: "python", "numpy", or "auto": see `engine.select_engine`. `workers`: the cores for numpy; None: all.
@@ -141,7 +143,6 @@ class Exploration:
             "symmetry": self.reduction is search_up_to_symmetry,
             "partial order": self.reduction is search_without_ignored_messages,
             "steps": self.bound.steps is not None,
-            "late timers": self.bound.timers == "late",
             f"engine {self.engine}": True,
             f"network {self.bound.network}": True,
             **{name: getattr(self.bound, name) for name in FAULTS},
@@ -205,7 +206,8 @@ class Exploration:
     def always(self, *claims: Invariant | Predicate) -> Verdict:
         """Check that these hold in every state. Without arguments: the cast's own invariants.
 
-        Raises Falsified with the shortest run that violates one, or NotProved if a limit ended the search.
+        Raises Falsified with the shortest run that violates one. Raises NotProved if a limit ended the search, or if a
+        claim was not judged because it reads something that this search cannot keep. So do the other questions.
         """
         __tracebackhide__ = True
         return self._hold(Always(tuple(map(as_invariant, claims)) or self.cast.invariants))
@@ -243,7 +245,7 @@ class Exploration:
             raise Falsified(verdict, verdict.told()) from None
         if verdict.stopped and verdict.stopped.startswith(INTERRUPT):
             raise KeyboardInterrupt(str(verdict))
-        if verdict.ruling is Ruling.UNDECIDED:
+        if not verdict.proved:
             raise NotProved(verdict, verdict.told()) from None
         return verdict
 
@@ -256,19 +258,19 @@ class Exploration:
         """
         if isinstance(claim, Eventually):
             refuse_conflicts(self._settings | {"eventually"})
-        aspects: frozenset[Aspect] = frozenset()
         timed = replace(self, budget=self.budget.started())
-        while True:
-            try:
-                if isinstance(claim, Eventually):
-                    return timed._search_runs(claim, aspects, tell)
-                return timed._search(claim, aspects, tell)
-            except AspectNotKept as asked:
-                aspects |= {asked.aspect}
+        return judged(claim, self.bound, partial(timed._keeping, tell))
 
-    def _search(self, claim: Claim, aspects: frozenset[Aspect], tell: Tell) -> Verdict:
+    def _keeping(self, tell: Tell, claim: Claim | Eventually, aspects: Aspects) -> Verdict:
+        stages = tuple(replace(stage, bound=delivering_all(stage.bound, aspects)) for stage in self.stages)
+        keeping = replace(self, bound=delivering_all(self.bound, aspects), stages=stages)
+        if isinstance(claim, Eventually):
+            return keeping._search_runs(claim, aspects, tell)
+        return keeping._search(claim, aspects, tell)
+
+    def _search(self, claim: Claim, aspects: Aspects, tell: Tell) -> Verdict:
         settle = partial(Verdict, claim=claim, bound=self.bound, prune=self.prune, besides=self._besides)
-        earlier = EarlierStages(partial(self._space, "timeouts" in aspects), self.budget, aspects, tell, self.beginning)
+        earlier = EarlierStages(partial(self._space, aspects), self.budget, aspects, tell, self.beginning)
         try:
             space, roots = earlier.roots(self.stages, self.bound)
         except RuleFailed as failure:
@@ -298,18 +300,19 @@ class Exploration:
             return run(self.engine, space, judge(), self.budget, tell, roots, self.workers), ""
         return run_to_its_end(self.order.search(space, judge(), self.budget, tell, roots)), ""
 
-    def _space(self, counts_timeouts: bool, bound: Bound) -> Space:
+    def _space(self, aspects: Aspects, bound: Bound) -> Space:
         freeze = freeze_by_destination if self.reduction is search_up_to_symmetry else None
-        return Space(self.cast, bound, counts_timeouts=counts_timeouts, commute=self.commute, freeze=freeze)
+        return Space(self.cast, bound, aspects=aspects, commute=self.commute, freeze=freeze)
 
     @property
     def _besides(self) -> str:
         seen = [f"the claims read only {in_words(self.sees)} of a process"] if self.sees else []
+        seen += ["the order of decisions is kept only as far as commute says"] if self.commute else []
         begun = [str(self.beginning)] if self.beginning else []
         ordered = [str(self.order)] if self.order else []
         return "".join(f"; {clause}" for clause in (*begun, *map(str, self.stages), *ordered, *seen))
 
-    def _search_runs(self, claim: Eventually, aspects: frozenset[Aspect], tell: Tell) -> Verdict:
+    def _search_runs(self, claim: Eventually, aspects: Aspects, tell: Tell) -> Verdict:
         settle = partial(Verdict, claim=claim, bound=self.bound, besides=extra_bounds(self.cast, claim))
         try:
             search = LivenessSearch(self.cast, self.bound, claim, aspects, self.budget, tell)

@@ -13,10 +13,10 @@ from functools import reduce
 from consensus_lab.check.claims import Predicate, Sometimes, in_words
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine.kept import Aspects
 from consensus_lab.check.engine.search import Found, Search
 from consensus_lab.check.engine.select_engine import Tell, run_to_its_end
 from consensus_lab.check.engine.state_space import Past, Space
-from consensus_lab.check.engine.state_view import Aspect
 from consensus_lab.kernel import Cast, Decision
 from consensus_lab.sim import Choice, World
 from consensus_lab.sim.append_only import Growing
@@ -118,7 +118,7 @@ class EarlierStages:
         self,
         make: Callable[[Bound], Space],
         budget: Budget,
-        aspects: frozenset[Aspect],
+        aspects: Aspects,
         tell: Tell,
         beginning: Beginning,
     ) -> None:

@@ -90,7 +90,7 @@ def tell_story(cast: Cast, claim: Claim, found: Found, bound: Bound, *, native: 
     if ending is None:
         raise Disagreement(
             f"a World does not show what the search found about: {'; '.join(claim.sentences)}. Does the check "
-            "depend on the order in which different nodes decided, or on the number of timeouts? A search keeps neither"
+            "depend on anything but its view? For the order in which different nodes decided, read view.chronicle"
         )
     return Story(cast, WorldTrace(in_causal_order(cast, claim, steps)), ending, native)
 

@@ -1,12 +1,14 @@
 """The verdict of a search: its result, its bound, and the part that was searched.
 
-There are three: proved within this bound; falsified; not falsified within this budget, which proves nothing.
+There are four: proved within this bound; falsified; not falsified within this budget, which proves nothing; and not
+judged, if a claim reads something that this search cannot keep.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
+from typing import NamedTuple
 
 from consensus_lab.check.claims import Claim, Predicate, in_words
 from consensus_lab.check.engine.bounds import Bound
@@ -25,6 +27,14 @@ class Ruling(Enum):
     PROVED = "proved"
     FALSIFIED = "falsified"
     UNDECIDED = "not falsified"
+    NOT_JUDGED = "not judged"
+
+
+class Unjudged(NamedTuple):
+    """A claim that a search has left out. `why` says what it needs, and how it can be judged."""
+
+    name: str
+    why: str
 
 
 @dataclass(frozen=True)
@@ -40,6 +50,7 @@ class Verdict:
     prune: Predicate | None = None
     besides: str = ""  # other bounds of the search, as a clause
     growing: tuple[Growth, ...] = ()  # the fields that were still growing when a limit ended the search
+    unjudged: tuple[Unjudged, ...] = ()  # if others were judged, `claim` has only those
 
     @property
     def proved(self) -> bool:
@@ -48,6 +59,9 @@ class Verdict:
     @property
     def finding(self) -> str:
         """The result as one sentence."""
+        if self.ruling is Ruling.NOT_JUDGED:
+            left_out = f"not judged: {', '.join(claim.name for claim in self.unjudged)}"
+            return f"{left_out}; the other claims hold {WITHIN}" if self.progress.distinct else left_out
         if self.ruling is Ruling.UNDECIDED:
             return f"{'not reached' if self.claim.wanted else 'not falsified'} within this budget, and not proved"
         if self.story:
@@ -58,6 +72,7 @@ class Verdict:
     def details(self) -> tuple[str, ...]:
         """The claims, the bound, the size of the search, and the reason for its end."""
         claims = [f"claim:    {claim}" for claim in self.claim.sentences]
+        claims += [f"left out: {claim.why}" for claim in self.unjudged]
         limit = [f"ended by: {self.stopped}"] if self.stopped else []
         growing = [f"growing:  {line}" for line in (*self.growing, *([MEANING] if self.growing else []))]
         risk = [f"at risk:  {self.risk}"] if self.progress.by_fingerprint else []
@@ -105,4 +120,4 @@ class Falsified(Refusal):
 
 
 class NotProved(Refusal):
-    """A limit ended the search."""
+    """A limit ended the search, or a claim was not judged."""

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import click
@@ -23,9 +23,10 @@ from consensus_lab.check.engine.select_engine import ENGINES
 from consensus_lab.check.liveness.eventually import Eventually
 from consensus_lab.check.liveness.fairness import FAIRNESS, Fairness
 from consensus_lab.check.story import Disagreement, Story
-from consensus_lab.cli import BROKEN, begun, example, is_terminal
+from consensus_lab.cli import BROKEN, begun, example
 from consensus_lab.cli.arguments import Megabytes, ScenarioName, Seconds, Target
 from consensus_lab.cli.lint import refuse_nondeterministic
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
 from consensus_lab.grading.difference_from_library import first_difference
 from consensus_lab.kernel import Cast
@@ -38,12 +39,32 @@ from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.coverage import watching
 
 UNDECIDED = 3
-EXIT_CODES = {Ruling.PROVED: 0, Ruling.FALSIFIED: BROKEN, Ruling.UNDECIDED: UNDECIDED}
-COLOURS = {Ruling.PROVED: "green", Ruling.FALSIFIED: "red", Ruling.UNDECIDED: "yellow"}
-EVERY = 0.1  # seconds between two live lines
+EXIT_CODES = {Ruling.PROVED: 0, Ruling.FALSIFIED: BROKEN, Ruling.UNDECIDED: UNDECIDED, Ruling.NOT_JUDGED: UNDECIDED}
+COLOURS = {0: "green", BROKEN: "red", UNDECIDED: "yellow"}
+"""By exit code."""
+HEADINGS = {
+    "What to check": "--cast --after --eventually --fairness --blocked",
+    "Faults": "--crashes --fail-stop --wipes --losses --duplicates --cuts --resets",
+    "Network and timers": "--network --copies --timeouts --timers --steps",
+    "How to search": "--order --seed --symmetry --partial-order --engine --workers",
+    "Limits": "--states --seconds --memory",
+}
+"""The options in `--help`. Those that are not named here come last."""
+
+
+class WithHeadings(click.Command):
+    """A command whose help lists its options under `HEADINGS`."""
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        rows = {option.opts[0]: row for option in self.get_params(ctx) if (row := option.get_help_record(ctx))}
+        groups = {heading: [rows.pop(name) for name in names.split()] for heading, names in HEADINGS.items()}
+        for heading, group in (groups | {"Other options": list(rows.values())}).items():
+            with formatter.section(heading):
+                formatter.write_dl(group)
 
 
 @click.command(
+    cls=WithHeadings,
     epilog=example(
         "consensus-lab check two-phase-commit --crashes 1",
         "consensus-lab check exercise.py:CountingCoordinator --cast participants=3 --duplicates 1",
@@ -51,7 +72,7 @@ EVERY = 0.1  # seconds between two live lines
         "consensus-lab check three-phase-commit --crashes 1 --eventually decided --timers late --fail-stop",
         "consensus-lab check zab --crashes 1 --order walks --seconds 20",
         "consensus-lab check two-phase-commit --after .consensus-lab/refuted.trace --crashes 1",
-    )
+    ),
 )
 @click.argument("target", type=Target())
 @click.option(
@@ -116,22 +137,19 @@ def command(target: str, parameters: str, coverage: bool, **options: Any) -> Non
     TARGET is a protocol, a scenario, or a class or recipe of your own as FILE.py:NAME.
 
     Exit code 0: proved within this bound. 1: falsified, or a rule raised an exception; the run that leads there is
-    printed and saved as a trace. 2: invalid input. 3: inconclusive, a limit or Ctrl-C ended the search.
+    printed and saved as a trace. 2: invalid input. 3: inconclusive: a limit or Ctrl-C ended the search, or a claim
+    was not judged because it reads something that this search cannot keep.
     """
     with rule_limit():
         exploration, claim = prepared(target, parameters, options)
     refuse_nondeterministic(target)
-    line = LiveLine() if is_terminal(sys.stderr) else None
     try:
-        with watching() if coverage else nullcontext() as reached, rule_limit():
-            verdict = exploration.judge(claim, line.show if line else None)
+        with watching() if coverage else nullcontext() as reached, ProgressLine() as line, rule_limit():
+            verdict = exploration.judge(claim, partial(show, line) if line.visible else None)
     except (Unfreezable, NotDeterministic, Disagreement) as error:
         raise BadInput(str(error)) from None
-    finally:
-        if line:
-            line.clear()
     heading, _, rest = in_clauses(str(verdict)).partition("\n")
-    click.secho(heading, fg=COLOURS[verdict.ruling], bold=True)
+    click.secho(heading, fg=COLOURS[EXIT_CODES[verdict.ruling]], bold=True)
     click.echo(rest)
     if verdict.story:
         click.echo(in_clauses(verdict.story.told()))
@@ -212,22 +230,9 @@ def claimed(cast: Cast, eventually: str | None, fairness: Fairness, blocked: boo
     return goals.never_blocked(cast) if blocked else Always(cast.invariants)
 
 
-class LiveLine:
-    """One line on standard error that shows the progress."""
-
-    def __init__(self) -> None:
-        self._last = 0.0
-
-    def show(self, progress: Progress) -> None:
-        """Update the line, at most ten times a second."""
-        now = time.monotonic()
-        if now - self._last >= EVERY:
-            self._last = now
-            click.echo(f"\r\033[K{live(progress)}", nl=False, err=True)
-
-    def clear(self) -> None:
-        """Erase the line."""
-        click.echo("\r\033[K", nl=False, err=True)
+def show(line: ProgressLine, progress: Progress) -> None:
+    """Put the figures of the search into the progress line."""
+    line.show(live(progress))
 
 
 def live(progress: Progress) -> str:

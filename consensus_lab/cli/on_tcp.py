@@ -67,6 +67,8 @@ def print_result(left: Aftermath) -> None:
         unseen = left.unseen(claim)
         verdict = f"✗ {claim}: {refuted[claim.name]}" if claim.name in refuted else f"✓ {claim}"
         click.echo(f"  ? {claim}: not judged, it needs {unseen}" if unseen else f"  {verdict}")
+    if any(map(left.unseen, left.cast.invariants)):
+        click.echo("  Run it without --on tcp to judge all claims.")
     click.echo()
     for address in left.cast.addresses:
         click.echo(f"  {address:<12} {known_decisions(left, address)}")

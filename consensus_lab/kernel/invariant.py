@@ -30,8 +30,35 @@ class Decision(NamedTuple):
     value: Any
 
 
+Commute = Callable[[Decision, Decision], bool]
+"""Whether the order of two decisions of different nodes makes no difference."""
+
+
+class Unseen(BaseException):
+    """A view lacks `what` a claim reads, so the claim is not judged. `advice` says how it can be.
+
+    This is no `Exception`, so that a check cannot catch it by accident and answer without what it needs.
+    """
+
+    def __init__(self, what: str, advice: str = "") -> None:
+        super().__init__(what)
+        self.what = what
+        self.advice = advice
+        self.claim: Invariant | None = None  # the one that asked
+
+    @property
+    def name(self) -> str:
+        """The name of the claim that asked."""
+        return self.claim.name if self.claim else "the goal"
+
+    @property
+    def sentence(self) -> str:
+        """Which claim needs what, and how it can be judged."""
+        return f"{self.name} needs {self.what}; {self.advice}"
+
+
 class View(Protocol):
-    """What the check of an invariant can see."""
+    """What the check of an invariant can see. A view that lacks something raises `Unseen` instead of guessing."""
 
     @property
     def cast(self) -> Cast:
@@ -45,15 +72,22 @@ class View(Protocol):
 
     @property
     def decisions(self) -> Sequence[Decision]:
-        """All decisions so far, also of nodes that have crashed since. Those of one node are in order."""
+        """All decisions so far, also of nodes that have crashed since. Those of one node are in order.
+
+        For the order between nodes, read `chronicle`.
+        """
         ...
 
     @property
     def chronicle(self) -> Sequence[Decision]:
         """All decisions in the order in which they happened, for claims about the order between nodes.
 
-        It is empty in a search that does not keep this order, and after a run on TCP, where the order is unknown.
+        A search keeps this order only if a claim reads it. After a run on TCP it is unknown.
         """
+        ...
+
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        """The chronicle, in which neighbours that `commute` may have changed places. A search needs fewer states."""
         ...
 
     def journal(self, address: Address) -> Sequence[Any]:
@@ -120,9 +154,12 @@ class Invariant:
         return f"{self.name} ({translated(self.sentence)})"
 
     def refute(self, view: View) -> Violation | None:
-        """The violation in this view, or None. A check that raises counts as a violation."""
+        """The violation in this view, or None. A check that raises counts as a violation. Raises Unseen."""
         try:
             witness = self.check(view)
+        except Unseen as unseen:
+            unseen.claim = self
+            raise
         except Exception as error:
             witness = f"the check itself failed with {type(error).__name__}: {error}"
         return None if witness is None else Violation(self, witness)

@@ -12,11 +12,12 @@ run. Another order gives the same results, but every invariant is checked again.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
+from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim.append_only import Growing
-from consensus_lab.sim.world import World
+from consensus_lab.sim.world import World, lacks
 
 T = TypeVar("T")
 
@@ -58,7 +59,7 @@ class ClaimChecker:
     def _refute(self, claim: Invariant, world: World) -> Violation | None:
         try:
             holds = self.view.derive(claim.check) is None
-        except Exception:  # `refute` says what a check that raises has shown
+        except (Exception, Unseen):  # the world has all there is, and `refute` says what an exception means
             holds = False
         return None if holds else claim.refute(world)
 
@@ -140,6 +141,9 @@ class _NotingView:
     def chronicle(self) -> Growing[Decision]:
         return self.decisions
 
+    def chronicle_up_to(self, commute: Commute) -> Growing[Decision]:
+        return self.decisions
+
     def journal(self, address: Address) -> tuple[Any, ...]:
         return tuple(self.read("journal", address))
 
@@ -158,6 +162,9 @@ class _NotingView:
     @property
     def timeouts(self) -> int:
         return int(self.read("timeouts"))
+
+    def __getattr__(self, name: str) -> NoReturn:
+        lacks(name)
 
 
 class _Processes(Mapping[Address, Process]):

@@ -8,9 +8,10 @@ numbers: the picker decides when things happen.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
-from consensus_lab.kernel import Address, Cast, Decision, Invariant, Node, Process, Start, Violation
+from consensus_lab.kernel import Address, Cast, Decision, Invariant, Node, Process, Start, View, Violation
+from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.trace import MICROSECOND, Step, Trace
 from consensus_lab.sim.append_only import Growing
@@ -123,6 +124,9 @@ class World:
     def chronicle(self) -> Growing[Decision]:
         return self.decisions
 
+    def chronicle_up_to(self, commute: Commute) -> Growing[Decision]:
+        return self.decisions
+
     def journal(self, address: Address) -> tuple[Any, ...]:
         return tuple(self.machines[address].disk.records)
 
@@ -147,6 +151,13 @@ class World:
         """The invariants that do not hold here, each with its witness: those of the cast, or the given ones."""
         claims = self.cast.invariants if invariants is None else invariants
         return tuple(filter(None, (claim.refute(self) for claim in claims)))
+
+
+def lacks(name: str) -> NoReturn:
+    """For `__getattr__` of other views. A claim that was written for a World may read more of it than a `View` has."""
+    if not name.startswith("_") and name in {*dir(World), *World.__annotations__} - {*dir(View)}:
+        raise Unseen(f"view.{name}", "only run, replay and play can judge it")
+    raise AttributeError(f"a view has no attribute {name!r}")
 
 
 _world, _machine = maker(World), maker(Machine)

@@ -136,7 +136,7 @@ def search_bound(common: Row, bound: Item) -> Tally:
     loaded = loaded_cast(common)
     verdict = searched(loaded.cast, common | bound)
     counters = Counter({verdict.ruling.value: 1, "states": verdict.progress.distinct})
-    what = loaded.with_own_path(verdict.finding, common)
+    what = loaded.with_own_path("; ".join([verdict.finding, *(claim.why for claim in verdict.unjudged)]), common)
     failure = {"item": bound_in_words(bound), "what": what, "states": verdict.progress.distinct}
     return Tally(counters=counters, failures=[failure] if verdict.ruling is not Ruling.PROVED else [])
 

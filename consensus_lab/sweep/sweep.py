@@ -59,5 +59,6 @@ class Sweep:
 
     @property
     def refuted(self) -> bool:
-        """Whether any check failed. A search that reached a limit has not failed."""
-        return len(self.tally.failures) > self.tally.counters[Ruling.UNDECIDED.value]
+        """Whether any check failed. A search that reached a limit, or left out a claim, has not failed."""
+        open_ended = (self.tally.counters[ruling.value] for ruling in (Ruling.UNDECIDED, Ruling.NOT_JUDGED))
+        return len(self.tally.failures) > sum(open_ended)

@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 
 from consensus_lab.check import Bound
 from consensus_lab.check.engine.cached_moves import Move
-from consensus_lab.check.engine.decision_order import Commute
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.story import repeating
 from consensus_lab.kernel import Address, Cast, Context, Links
+from consensus_lab.kernel.invariant import Commute
 from consensus_lab.protocols.two_phase_commit import VARIANTS, cast
 from consensus_lab.sim import (
     Crash,

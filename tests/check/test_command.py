@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 from consensus_lab.check.engine import numpy_search, select_engine
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.engine.threads import Threads
-from consensus_lab.cli import check, main
+from consensus_lab.cli import check, main, progress_line
 from consensus_lab.mutants.two_phase_commit import coordinators, participants
 from tests.conftest import REPO
 
@@ -82,11 +82,11 @@ def test_depth_first_search_can_prove_and_random_walks_cannot() -> None:
 
 
 def test_an_interrupt_keeps_the_figures_and_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(line: check.LiveLine, progress: Progress) -> None:
+    def interrupt(line: progress_line.ProgressLine, progress: Progress) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(check.LiveLine, "show", interrupt)
-    monkeypatch.setattr(check, "is_terminal", lambda stream: True)
+    monkeypatch.setattr(check, "show", interrupt)
+    monkeypatch.setattr(progress_line, "is_terminal", lambda stream: True)
     shown = invoke("two-phase-commit", "--crashes", "1")
     assert shown.exit_code == 3
     assert "ended by: an interrupt" in shown.output

@@ -5,9 +5,10 @@ from itertools import permutations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.check.engine.decision_order import Commute, DecisionOrder
+from consensus_lab.check.engine.decision_order import DecisionOrder
 from consensus_lab.check.engine.packed_state import Field
 from consensus_lab.kernel import Decision
+from consensus_lab.kernel.invariant import Commute
 
 FIELD = Field(3, 16)
 decisions = st.lists(st.builds(Decision, st.sampled_from("abc"), st.integers(0, 2)), max_size=6)

@@ -14,10 +14,11 @@ from hypothesis import strategies as st
 from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.engine.bounds import Bound, Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine.kept import AspectNotKept
 from consensus_lab.check.engine.search import Search
 from consensus_lab.check.engine.select_engine import run_to_its_end
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import AspectNotKept, StateViewer
+from consensus_lab.check.engine.state_view import StateViewer
 from consensus_lab.kernel import Cast, Invariant, View, invariant
 from consensus_lab.mutants import bank
 from consensus_lab.protocols import multi_paxos, paxos, three_phase_commit, two_phase_commit
@@ -49,7 +50,7 @@ def check_answers(cast: Cast, claim: Always, bound: Bound) -> int:
     aspects: frozenset[Any] = frozenset()
     while True:
         try:
-            space = Space(cast, bound, counts_timeouts="timeouts" in aspects)
+            space = Space(cast, bound, aspects=aspects)
             evaluator = Recording(space, claim, aspects, learns=True)
             run_to_its_end(Search(space, evaluator, Budget(STATES)))
             break

@@ -1,6 +1,7 @@
 """A counterexample teaches: the shortest trail, causes next to effects, in sentences, as a trace that replays."""
 
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -133,10 +134,11 @@ def nobody_misses_anybody(view: View) -> str | None:
 
 
 def test_a_check_that_needs_data_outside_the_search_is_refused() -> None:
-    @invariant("ORDER", "the coordinator does not decide before p1")
-    def order(view: View) -> str | None:
-        nodes = [decision.node for decision in view.decisions]
-        return "it did" if nodes[:2] == ["coordinator", "p1"] else None
+    asked = count()
 
-    with pytest.raises(Disagreement, match="the order in which different nodes decided"):
-        explore(cast(1, unwilling=("p1",)), timeouts=0).always(order)
+    @invariant("FICKLE", "it is not asked for the first time")
+    def fickle(view: View) -> str | None:
+        return None if next(asked) else "it is"
+
+    with pytest.raises(Disagreement, match="anything but its view"):
+        explore(cast(1), timeouts=0).always(fickle)

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.check import Falsified, explore
+from consensus_lab.check.claims import Always
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.kernel import Links, View, invariant
 from consensus_lab.protocols import two_phase_commit
@@ -62,7 +63,6 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
         (Links.BAG, {"crashes": 1}, 35_422),
         (Links.BAG, {"crashes": 1, "losses": 1}, 89_474),
         (Links.BAG, {"crashes": 2}, 92_672),
-        (Links.BAG, {"network": "set", "crashes": 1}, 12_175),
         (Links.FIFO, {"crashes": 1}, 10_249),
         (Links.FIFO, {"crashes": 1, "resets": 1}, 25_892),
     ],
@@ -70,6 +70,13 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
 def test_the_space_searched_with_two_participants_is_pinned(links: Links, bound: dict[str, Any], distinct: int) -> None:
     played = replace(two_phase_commit.cast(2), links=links)
     assert explore(played, **bound).always().progress.distinct == distinct
+
+
+def test_on_a_set_network_all_claims_hold_but_the_one_about_runs_without_faults() -> None:
+    played = two_phase_commit.cast(2)
+    verdict = explore(played, network="set", crashes=1).judge(Always(played.invariants))
+    assert verdict.finding == "not judged: AC4; the other claims hold within this bound"
+    assert verdict.progress.distinct == 11_873
 
 
 def test_it_does_commit() -> None:

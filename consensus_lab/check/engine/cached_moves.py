@@ -55,7 +55,7 @@ class NodeMemo(dict[int, Adding]):
     """
 
     def __init__(self) -> None:
-        self.firing: dict[int, Deltas] = {}  # the additions of timers, if they are late
+        self.firing: dict[int, DecidingMoves] = {}  # the additions and decisions of timers, if they are late
         self.acting: set[int] = set()  # the parts in which late timers must wait
 
     def essence(self, seen: int) -> int:
@@ -85,7 +85,7 @@ class Memo(NodeMemo):
 
     def _in_time(self, seen: int, moves: list[Move]) -> list[Move]:
         """The moves that need not wait until nothing else can happen."""
-        self.firing[seen] = tuple(move.delta for move in moves if isinstance(move.choice, Fire))
+        self.firing[seen] = tuple((move.delta, move.decided) for move in moves if isinstance(move.choice, Fire))
         if any(isinstance(move.choice, Deliver | Submit | Sync) for move in moves):
             self.acting.add(seen)
         return [move for move in moves if not isinstance(move.choice, Fire)]

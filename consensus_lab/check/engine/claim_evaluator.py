@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from consensus_lab.check.claims import Always, Claim, Predicate
+from consensus_lab.check.claims import Always, Claim, Predicate, Sometimes
+from consensus_lab.check.engine.kept import Aspects
 from consensus_lab.check.engine.observed_state import ObservedState
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import Aspect, Sees, StateViewer
+from consensus_lab.check.engine.state_view import Sees, StateViewer
 
 
 class ClaimEvaluator:
@@ -17,7 +18,7 @@ class ClaimEvaluator:
         self,
         space: Space,
         claim: Claim,
-        aspects: frozenset[Aspect] = frozenset(),
+        aspects: Aspects = frozenset(),
         prune: Predicate | None = None,
         sees: Sees | None = None,
         *,
@@ -59,15 +60,19 @@ class ClaimEvaluator:
             if self._observed is not None:
                 self._settling[visible] = self._observed.violates(visible)
             else:
-                self._settling[visible] = self.claim.settled_by(self.viewer.view_of(visible)) is not None
+                assert isinstance(self.claim, Sometimes)
+                self._settling[visible] = self._is_so(self.claim.goal, visible)
         return self._settling[visible]
 
     def prunes(self, visible: int) -> bool:
         """Whether the search need not go on from a state with this visible part."""
         assert self.prune is not None
         if visible not in self._pruned:
-            self._pruned[visible] = bool(self.prune(self.viewer.view_of(visible)))
+            self._pruned[visible] = self._is_so(self.prune, visible)
         return self._pruned[visible]
+
+    def _is_so(self, predicate: Predicate, visible: int) -> bool:
+        return self.viewer.answer(visible, lambda view: bool(predicate(view)), predicate)
 
     @property
     def version(self) -> int:

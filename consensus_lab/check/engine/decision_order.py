@@ -1,4 +1,4 @@
-"""The order in which different nodes decided, as a number in a state. It is kept only where `commute` is given.
+"""The order in which different nodes decided, as a number in a state. It is kept only if a claim needs it.
 
 Two decisions that commute may change places. Of all sequences that arise in this way one represents the others: the
 normal form of a trace (Mazurkiewicz, 1977; Anisimov and Knuth, 1979). If no decisions commute, it is the real order.
@@ -6,14 +6,12 @@ normal form of a trace (Mazurkiewicz, 1977; Anisimov and Knuth, 1979). If no dec
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Hashable, Iterable
 
 from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.packed_state import Field
 from consensus_lab.kernel import Decision
-
-Commute = Callable[[Decision, Decision], bool]
-"""Whether the order of two decisions of different nodes makes no difference."""
+from consensus_lab.kernel.invariant import Commute
 
 DecisionNumbers = tuple[int, ...]
 """Decisions, each as a number."""
@@ -39,6 +37,7 @@ class DecisionOrder:
     def __init__(self, commute: Commute, field: Field) -> None:
         self.field = field
         self._commute = commute
+        self._commuting: dict[tuple[int, int], bool] = {}
         self._decisions: list[Decision] = []
         self._numbers: dict[Hashable, int] = {}  # of decisions
         self._sequences: list[DecisionNumbers] = [()]
@@ -88,5 +87,7 @@ class DecisionOrder:
         return (*sequence[:place], new, *sequence[place:])
 
     def _do_commute(self, one: int, other: int) -> bool:
-        first, second = self._decisions[one], self._decisions[other]
-        return first.node != second.node and self._commute(first, second)
+        if (one, other) not in self._commuting:
+            first, second = self._decisions[one], self._decisions[other]
+            self._commuting[one, other] = first.node != second.node and self._commute(first, second)
+        return self._commuting[one, other]

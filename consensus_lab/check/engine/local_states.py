@@ -97,7 +97,7 @@ class LocalState:
         self.me = me
         self.machine = machine
         self.process: Process | None = machine.node.process if machine.node else None  # None while it is down
-        self.decided = decided  # its decisions in order, also from before a crash; an immediate repetition counts once
+        self.decided = decided  # its decisions in order, also from before a crash: see `decisions_after`
         self._owner = owner
         self._received: dict[Packet, Outcome] = {}
 
@@ -159,10 +159,11 @@ class LocalState:
 class LocalStates:
     """All local states met so far, by node. `steps` counts how often a rule ran to find them."""
 
-    def __init__(self, cast: Cast, *, remembers: bool, freeze: Freezer | None = None) -> None:
+    def __init__(self, cast: Cast, *, remembers: bool, repeats: bool = False, freeze: Freezer | None = None) -> None:
         self.cast = cast
         self.freeze = freeze or (lambda _, machine: freeze_machine(machine))
         self.remembers = remembers  # whether a node's decisions are part of its local state
+        self.repeats = repeats  # whether the same decision twice in a row counts twice
         self.steps = 0
         self.coverage = watcher.get()
         if self.coverage is not None:
@@ -233,9 +234,10 @@ class LocalStates:
         return Outcome(local, sent, draft.rule != "no rule", decided, _most_alike(machine), armed)
 
     def decisions_after(self, decided: Iterable[Any], before: tuple[Any, ...] = ()) -> tuple[Any, ...]:
-        """All that a node has decided. The same decision twice in a row counts once."""
+        """All that a node has decided. The same decision twice in a row counts once, unless `repeats` are kept."""
         for value in decided if self.remembers else ():
-            before = before if before and alike(before[-1], value) else (*before, value)
+            if self.repeats or not (before and alike(before[-1], value)):
+                before = (*before, value)
         return before
 
     def find(self, me: Address, machine: Machine, decided: tuple[Any, ...]) -> LocalState:

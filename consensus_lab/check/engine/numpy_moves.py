@@ -208,7 +208,7 @@ class MoveEffects:
 
     def _find_late(self, node: int, seen: int) -> tuple[int, list[int]]:
         fired = self.space.memos[node].firing[seen]
-        return len(fired), [self._number(seen, Effect(node, delta)) for delta in fired if delta]
+        return len(fired), [self._number(seen, Effect(node, *move)) for move in fired if any(move)]
 
     def _number(self, seen: int, effect: Effect) -> int:
         """The number of an effect of a node that sees this."""

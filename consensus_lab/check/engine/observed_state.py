@@ -15,12 +15,14 @@ from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
+from consensus_lab.check.engine.kept import Aspect, is_shipped, try_other_decisions
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.state_view import LOCAL_MASK, StateView, StateViewer
 from consensus_lab.check.incremental.monitor import ClaimIndex, ClaimMonitor, NewRead
 from consensus_lab.check.incremental.observed import ObservedNode
 from consensus_lab.check.incremental.questions import NodeRead, Question
-from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process
+from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, View, Violation
+from consensus_lab.kernel.invariant import Commute
 
 T = TypeVar("T")
 
@@ -28,10 +30,26 @@ T = TypeVar("T")
 class ProvableIndex(ClaimIndex):
     """Shows claims the real processes, and compares all fields of those that they look up."""
 
-    def __init__(self, cast: Cast, claims: Sequence[Invariant]) -> None:
+    def __init__(self, cast: Cast, claims: Sequence[Invariant], lacking: Sequence[Aspect] = ()) -> None:
+        """`lacking`: what the decisions of a state lack."""
         self._processes: dict[int, int] = {}  # by id, equal for equal ones. The search never lets go of a process
         self._frozen: dict[Hashable, int] = {}
         super().__init__(cast, (), claims)
+        for claim, question in zip(claims, self._at_the_end, strict=True):
+            if lacking and not is_shipped(claim.check):
+                question.ask = partial(self._refute, claim, question, lacking)
+
+    def _refute(self, claim: Invariant, question: Question, lacking: Sequence[Aspect], view: View) -> Violation | None:
+        """Ask a user's claim, and make sure that its answer does not depend on what the decisions lack."""
+
+        def depends(summary: Callable[..., Any], about: tuple[Hashable, ...]) -> bool:
+            view.derive(summary, *about)  # what a summary reads is known only when it has run
+            return self.summary(summary, about).reads_decisions
+
+        violation = claim.refute(view)
+        if question.reads_decisions:
+            try_other_decisions(view, lambda other: claim.refute(other) is None, violation is None, lacking, depends)
+        return violation
 
     def shown(self, state: ObservedNode, question: Question) -> Process:
         assert state.process is not None
@@ -81,6 +99,11 @@ def _homes(read: Hashable, homes: Mapping[Hashable, frozenset[Address | None]]) 
 class StateMonitor(ClaimMonitor):
     """Asks about one node, too."""
 
+    run: ObservedState
+
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        return self.run.view.chronicle_up_to(commute)
+
     def look_at(self, me: Address, look: Look) -> Hashable:
         """What the claims can tell of this node."""
         every, self.asked = self.asked, look.asked
@@ -112,7 +135,7 @@ class ObservedState:
     def __init__(self, viewer: StateViewer, claims: Sequence[Invariant]) -> None:
         self.cast: Cast = viewer.space.cast
         self._viewer = viewer
-        self._index = ProvableIndex(self.cast, claims)
+        self._index = ProvableIndex(self.cast, claims, viewer.space.lacking)
         self._numbers: dict[Hashable, int] = {}  # of journals and decisions
         self._nodes: dict[LocalState, tuple[ObservedNode, Items, int]] = {}  # with the number of the node's decisions
         self._visible = 0
@@ -214,28 +237,29 @@ class ObservedState:
         kept = self._viewer.aspects
         at_rest = self.at_rest if "at_rest" in kept else False
         faults = self.faults if "faults" in kept else 0
-        return decisions, at_rest, faults, not faults, self.timeouts if "timeouts" in kept else 0
+        return decisions, at_rest, faults, not faults, self.view.counted_timeouts if "timeouts" in kept else 0
 
     @property
     def decisions(self) -> Items:
-        return Items(0, self._view.decisions)
+        return Items(0, self.view.decisions)
 
     @property
     def chronicle(self) -> Sequence[Decision]:
-        return self._view.chronicle
+        return self.view.chronicle
 
     @property
     def at_rest(self) -> bool:
-        return self._view.at_rest
+        return self.view.at_rest
 
     @property
     def faults(self) -> int:
-        return self._view.faults
+        return self.view.faults
 
     @property
     def timeouts(self) -> int:
-        return self._view.timeouts
+        return self.view.timeouts
 
     @property
-    def _view(self) -> StateView:
+    def view(self) -> StateView:
+        """The present state, for what is not noted node by node."""
         return self._viewer.view_of(self._visible)

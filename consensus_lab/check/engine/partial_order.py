@@ -95,7 +95,7 @@ def _makes_a_difference(local: LocalState, packet: Packet) -> bool:
         outcome = local.receive(packet)
     except RuleRaised:
         return True
-    return outcome.local is not local or bool(outcome.sent)
+    return outcome.local is not local or bool(outcome.sent or outcome.decided)
 
 
 def _after(local: LocalState) -> list[LocalState]:

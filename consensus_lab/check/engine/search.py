@@ -249,10 +249,10 @@ class Search(LimitedSearch):
         masks, memos = self.space.masks, self.space.memos
         still = (state for state in states if self.space.is_still(state))
         fired = [
-            state + delta
+            state + delta + self.space.order_change(state, decided) if decided else state + delta
             for state in still
             for mask, memo in zip(masks, memos, strict=True)
-            for delta in memo.firing[state & mask]
+            for delta, decided in memo.firing[state & mask]
         ]
         self._generated += len(fired)
         fresh = [state for state in dict.fromkeys(fired) if state not in self._seen]
@@ -309,6 +309,6 @@ class Search(LimitedSearch):
         for mask, memo in zip(self.space.masks, self.space.memos, strict=True):
             seen = state & mask
             _, deltas, deciding = memo.get(seen, (0, (), ()))
-            if delta in (*deltas, *[added for added, _ in deciding], *memo.firing.get(seen, ())):
+            if delta in (*deltas, *[added for added, _ in (*deciding, *memo.firing.get(seen, ()))]):
                 return True
         return False

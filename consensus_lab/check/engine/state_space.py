@@ -14,12 +14,14 @@ from typing import ClassVar, NamedTuple
 
 from consensus_lab.check.engine.bounds import FAULTS, Bound
 from consensus_lab.check.engine.cached_moves import Memo, Move, NodeMemo, PerConnectionMemo, PerMessageMemo
-from consensus_lab.check.engine.decision_order import Commute, DecisionOrder
+from consensus_lab.check.engine.decision_order import DecisionOrder
 from consensus_lab.check.engine.fifo_links import Queues
+from consensus_lab.check.engine.kept import WHOLE_ORDER, Aspect, Aspects, all_of, orders_in, timeouts_in
 from consensus_lab.check.engine.local_states import Freezer, LocalState, LocalStates, Outcome, Packet, RuleRaised
 from consensus_lab.check.engine.network_encoding import Bag, Change, LimitReached, Link, Set, StateLayout
 from consensus_lab.check.engine.packed_state import Field
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision
+from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import Choice, Cut, Drop, Duplicate, Heal, Reset, World
 
 NETWORKS: dict[str, type[Bag]] = {"bag": Bag, "set": Set, "fifo": Queues}
@@ -46,20 +48,24 @@ class Space:
         cast: Cast,
         bound: Bound,
         *,
-        counts_timeouts: bool = False,
+        aspects: Aspects = frozenset(),
         commute: Commute | None = None,
         freeze: Freezer | None = None,
     ) -> None:
+        """`aspects`: what to keep for the claims. `commute`: the user's word on which order all claims need."""
         self.cast = cast
         self.bound = bound
-        self.locals = LocalStates(cast, remembers=commute is None, freeze=freeze)
+        orders = [*filter(None, [commute]), *orders_in(aspects)]
+        self.has_chronicle = commute is not None or WHOLE_ORDER in aspects
+        self.locals = LocalStates(cast, remembers=not orders, repeats="repeats" in aspects, freeze=freeze)
         self.layout = StateLayout(cast, bound, self.locals.packet)
         self.at = {address: self._field(LOCAL_BITS, address) for address in cast.addresses}
         self.used = {name: self._counter(getattr(bound, name)) for name in FAULTS}
-        self.timeouts = self._counter(bound.timeouts if bound.timeouts is not None else int(counts_timeouts))
+        self.most_timeouts = timeouts_in(aspects) if bound.timeouts is None else bound.timeouts  # that are counted
+        self.timeouts = self._counter(self.most_timeouts)
         pairs = permutations(sorted(cast.addresses), 2) if bound.cuts else ()
         self.cuts = {(sender, to): self._field(1, to) for sender, to in pairs}
-        self.decision_order = DecisionOrder(commute, self.layout.field(HISTORY_BITS)) if commute else None
+        self.decision_order = DecisionOrder(all_of(orders), self.layout.field(HISTORY_BITS)) if orders else None
         self.network: Bag = NETWORKS[bound.network](self.layout)
         self.past = Past()
         self._has_faults = any(getattr(bound, name) for name in FAULTS)
@@ -77,6 +83,12 @@ class Space:
         """Whether a step was not taken because of too many equal messages."""
         return self.network.refused_copies
 
+    @property
+    def lacking(self) -> list[Aspect]:
+        """What the decisions of a state lack, compared with those of a `World`."""
+        repeats: list[Aspect] = [] if self.decision_order or self.locals.repeats else ["repeats"]
+        return repeats if self.has_chronicle else [*repeats, WHOLE_ORDER]
+
     def _field(self, width: int, *seen_by: Address) -> Field:
         return self.layout.show(self.layout.field(width), *seen_by)
 
@@ -93,7 +105,8 @@ class Space:
     def encode(self, world: World, used: Mapping[str, int] | None = None) -> int:
         """The state of a world. `used`: how much of the bound it took to get there."""
         counters = {**self.used, "timeouts": self.timeouts}
-        state = sum(count * field.unit for name, count in (used or {}).items() if (field := counters[name]))
+        used = {**(used or {}), "timeouts": min((used or {}).get("timeouts", 0), self.most_timeouts)}
+        state = sum(count * field.unit for name, count in used.items() if (field := counters[name]))
         for address, machine in world.machines.items():
             decided = self.locals.decisions_after(value for node, value in world.decisions if node == address)
             state += self.locals.find(address, machine, decided).index * self.at[address].unit
@@ -197,8 +210,7 @@ class Space:
 
     def _fire(self, move: Move, seen: int) -> Move:
         """The same move, counted as a timeout if those are counted."""
-        most = 1 if self.bound.timeouts is None else self.bound.timeouts
-        if self.timeouts is not None and self.timeouts.read(seen) < most:
+        if self.timeouts is not None and self.timeouts.read(seen) < self.most_timeouts:
             return move._replace(delta=move.delta + self.timeouts.unit)
         return move if self.bound.timeouts is None else move._replace(within_bound=False)
 

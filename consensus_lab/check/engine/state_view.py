@@ -2,39 +2,49 @@
 
 Of a million states most look the same to a claim, which sees neither timers nor messages. So it is asked once for each
 visible part of a state. Whether anything is in flight, and how many faults and timeouts there were, belongs to that
-part only if some claim reads it. A search that learns this late begins again.
+part only if some claim reads it. A search that learns this late begins again: see `kept`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import Any, Literal, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.check.engine.freeze import freeze, freeze_message, freeze_process
+from consensus_lab.check.engine.kept import (
+    MOST_ORDERS,
+    WHOLE_ORDER,
+    Aspect,
+    AspectNotKept,
+    Aspects,
+    AtLeast,
+    Ordered,
+    is_shipped,
+    orders_in,
+    try_other_decisions,
+)
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.packed_state import RESTING
 from consensus_lab.check.engine.state_space import LOCAL_BITS, Space, union
 from consensus_lab.kernel import Address, Cast, Decision, Process
+from consensus_lab.kernel.invariant import Commute, Unseen
+from consensus_lab.sim.world import lacks
 
 T = TypeVar("T")
 Sees = Callable[[Process], object]
 """The part of a process that the claims read, as a value: see `explore`."""
 LOCAL_MASK = (1 << LOCAL_BITS) - 1
-Aspect = Literal["at_rest", "faults", "timeouts"]
-
-
-class AspectNotKept(BaseException):
-    """A claim reads something that the search did not keep. Only the search sees this: it begins again."""
-
-    def __init__(self, aspect: Aspect) -> None:
-        self.aspect = aspect
+NOT_IN_A_SET: dict[Aspect, str] = {
+    "at_rest": "the messages in flight, which a set network does not keep",
+    "faults": "the faults of the run, which a set network does not count",
+}
 
 
 class StateView:
     """The view that claims have of one state (a kernel `View`).
 
     Without a decision order, the decisions of each node are in its own order, node after node in the cast's order, and
-    the same decision twice in a row counts once. `timeouts` is 1 for any number of them, unless they are bounded.
+    the same decision twice in a row counts once, unless a claim can tell the difference.
     """
 
     def __init__(self, viewer: StateViewer, visible: int, locals_: Sequence[LocalState]) -> None:
@@ -42,6 +52,7 @@ class StateView:
         self._sight = visible
         self._locals = locals_
         self._derived: dict[Hashable, Any] = {}
+        self.read_decisions = False
 
     @property
     def cast(self) -> Cast:
@@ -53,6 +64,7 @@ class StateView:
 
     @property
     def decisions(self) -> Sequence[Decision]:
+        self.read_decisions = True
         history = self._viewer.space.decision_order
         if history:
             return history.decisions(self._sight)
@@ -60,10 +72,19 @@ class StateView:
 
     @property
     def chronicle(self) -> Sequence[Decision]:
-        history = self._viewer.space.decision_order
-        return history.decisions(self._sight) if history else ()
+        if not self._viewer.space.has_chronicle:
+            raise AspectNotKept(WHOLE_ORDER)
+        return self.decisions
+
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        aspects = self._viewer.aspects
+        if Ordered(commute) not in aspects and WHOLE_ORDER not in aspects:
+            raise AspectNotKept(Ordered(commute) if len(orders_in(aspects)) < MOST_ORDERS else WHOLE_ORDER)
+        return self.decisions
 
     def journal(self, address: Address) -> Sequence[Any]:
+        if not self._viewer.has_journals:
+            raise Unseen("whole journals, which a search for cycles does not keep here", "use fuzz")
         return next(local.machine.disk.records for local in self._locals if local.me == address)
 
     @property
@@ -84,8 +105,16 @@ class StateView:
     @property
     def timeouts(self) -> int:
         self._viewer.ask("timeouts")
-        space = self._viewer.space
-        return space.past.timeouts + (space.timeouts.read(self._sight) if space.timeouts else 0)
+        space, counted = self._viewer.space, self.counted_timeouts
+        if space.bound.timeouts is None and counted == space.most_timeouts:
+            return AtLeast(space.past.timeouts + counted, space.past.timeouts)  # type: ignore[return-value]
+        return space.past.timeouts + counted
+
+    @property
+    def counted_timeouts(self) -> int:
+        """The timeouts since the search began, as far as it counts them."""
+        field = self._viewer.space.timeouts
+        return field.read(self._sight) if field else 0
 
     def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
         if (summary, about) not in self._derived:
@@ -93,11 +122,15 @@ class StateView:
         derived: T = self._derived[summary, about]
         return derived
 
+    def __getattr__(self, name: str) -> NoReturn:
+        lacks(name)
+
 
 class StateViewer:
     """Makes views of states. `aspects`: what claims are known to read besides the nodes."""
 
-    def __init__(self, space: Space, aspects: frozenset[Aspect], sees: Sees | None = None) -> None:
+    def __init__(self, space: Space, aspects: Aspects, sees: Sees | None = None, *, has_journals: bool = True) -> None:
+        self.has_journals = has_journals
         self.space = space
         self.aspects = aspects
         self.reads_more_than_nodes = bool(aspects or space.decision_order)
@@ -130,7 +163,9 @@ class StateViewer:
         self._numbers = [{} for _ in self.nodes]
 
     def ask(self, aspect: Aspect) -> None:
-        """Note that a claim reads this. Raises AspectNotKept if it is not kept."""
+        """Note that a claim reads this. Raises AspectNotKept if it is not kept, and Unseen if it cannot be."""
+        if aspect in NOT_IN_A_SET and self.space.bound.network == "set":
+            raise Unseen(NOT_IN_A_SET[aspect], "leave out --network set")
         if aspect not in self.aspects:
             raise AspectNotKept(aspect)
 
@@ -188,6 +223,14 @@ class StateViewer:
     def view_of(self, visible: int) -> StateView:
         """The view for this visible part."""
         return StateView(self, visible, self.locals_of(visible))
+
+    def answer(self, visible: int, question: Callable[[Any], bool], code: object) -> bool:
+        """Ask about this visible part. `code`: the claim's own function behind `question`."""
+        view = self.view_of(visible)
+        answer = question(view)
+        if view.read_decisions and not is_shipped(code):
+            try_other_decisions(view, question, answer, self.space.lacking)
+        return answer
 
     def locals_of(self, visible: int) -> list[LocalState]:
         """The local state of each node."""

@@ -36,7 +36,9 @@ from consensus_lab.check.incremental.questions import (
     SummaryQuestion,
 )
 from consensus_lab.check.incremental.recorded_view import RecordedView
-from consensus_lab.kernel import Address, Cast, Invariant, Process, Violation
+from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.kernel.process import is_configuration
 
 T = TypeVar("T")
@@ -262,7 +264,10 @@ class ClaimMonitor:
     # -- what is asked ------------------------------------------------------------------------------------------------
 
     def check(self) -> None:
-        """Ask every question that sees something new. Raises ClaimFailed for a claim that must always hold."""
+        """Ask every question that sees something new. Raises ClaimFailed for a claim that must always hold.
+
+        A run has all that a `View` has. Raises BadInput for a claim that reads more.
+        """
         at_rest = self.run.at_rest
         if at_rest is not self.was_at_rest:
             self.was_at_rest = at_rest
@@ -271,6 +276,8 @@ class ClaimMonitor:
             self.ask()
         except NewRead:
             self._begin_again()
+        except Unseen as unseen:
+            raise BadInput(f"not judged: {unseen.sentence}") from None
 
     def _begin_again(self) -> None:
         """A claim has read something new, which has no place in the key."""
@@ -326,6 +333,10 @@ class ClaimMonitor:
             return question.answer(RecordedView(self, question))
         finally:
             self.index.asked = before
+
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        """For `RecordedView`. A run has the whole order."""
+        return self.run.chronicle
 
     def value(self, summary: Question) -> Any:
         """The value of a summary for the question that uses it. It was asked before, unless it is new."""

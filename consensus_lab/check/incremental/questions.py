@@ -7,6 +7,7 @@ from typing import Any, Literal, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.kernel import Address, View
+from consensus_lab.kernel.invariant import Unseen
 from consensus_lab.kernel.names_used import REVEALING, names_used
 from consensus_lab.kernel.process import is_hashed_by_value
 
@@ -32,7 +33,7 @@ HOLDS = Answer(1, None)
 class Raised:
     """The value of a summary that raised: the claims that use it raise the same."""
 
-    def __init__(self, error: Exception) -> None:
+    def __init__(self, error: Exception | Unseen) -> None:
         self.error = error
 
 
@@ -74,6 +75,11 @@ class Question:
         nodes = dict.fromkeys((*self.fields, *sorted(self.journals)))
         names = {me: tuple(sorted(self.fields[me])) if me in self.fields else None for me in nodes}
         return [*(NodeRead(me, names[me], me in self.journals) for me in nodes), *sorted(self.aspects), *self.summaries]
+
+    @property
+    def reads_decisions(self) -> bool:
+        """Whether it has ever read the decisions, itself or in a summary."""
+        return "decisions" in self.aspects or any(summary.reads_decisions for summary in self.summaries)
 
     @property
     def depth(self) -> int:
@@ -135,9 +141,10 @@ class SummaryQuestion(Question):
         """Its value, or the exception that it raised. A value that cannot be compared always has a new number."""
         try:
             value = self.ask(view)
-        except Exception as error:
-            value = Raised(error)
+            comparable = value is None or is_hashed_by_value(value)
+        except (Exception, Unseen) as error:
+            value, comparable = Raised(error), False
         self._count += 1
-        if value is None or is_hashed_by_value(value):
+        if comparable:
             return self._known.setdefault(freeze(value), Answer(self._count, value))
         return Answer(self._count, value, may_change=True)

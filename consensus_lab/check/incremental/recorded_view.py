@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from consensus_lab.check.incremental.questions import Question, Raised
 from consensus_lab.kernel import Address, Cast, Decision, Process
+from consensus_lab.kernel.invariant import Commute
+from consensus_lab.sim.world import lacks
 
 if TYPE_CHECKING:
     from consensus_lab.check.incremental.monitor import ClaimMonitor
@@ -64,6 +66,10 @@ class RecordedView:
         self._question.note_aspect("decisions")
         return self._run.chronicle
 
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        self._question.note_aspect("decisions")
+        return self._monitor.chronicle_up_to(commute)
+
     def journal(self, address: Address) -> Sequence[Any]:
         self._question.note_journal(address)
         records: Sequence[Any] = self._run.journals[address].items
@@ -96,3 +102,6 @@ class RecordedView:
         if isinstance(value, Raised):
             raise value.error
         return value  # type: ignore[no-any-return]
+
+    def __getattr__(self, name: str) -> NoReturn:
+        lacks(name)

@@ -11,17 +11,19 @@ from functools import cache
 from typing import ClassVar
 
 from consensus_lab.check.engine.bounds import Bound, Budget
+from consensus_lab.check.engine.kept import Aspects, is_shipped, orders_in
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.memory_usage import held
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.search import LimitedSearch, Progress
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import Aspect, StateViewer
+from consensus_lab.check.engine.state_view import StateViewer
 from consensus_lab.check.liveness.fair_cycles import FairCycleSearch
 from consensus_lab.check.liveness.fairness import FAIRNESS, HOW_FAIR, Fairness
 from consensus_lab.check.liveness.graph import Graph, TakenStep
 from consensus_lab.check.liveness.quotient import Freezer, Quotient
 from consensus_lab.kernel import Cast, Invariant, View
+from consensus_lab.kernel.invariant import Unseen
 
 SELDOM = 200
 """States expanded before the search looks at the clock again."""
@@ -82,20 +84,22 @@ class LivenessSearch(LimitedSearch):
         cast: Cast,
         bound: Bound,
         claim: Eventually,
-        aspects: frozenset[Aspect],
+        aspects: Aspects,
         budget: Budget,
         tell: Callable[[Progress], None] | None = None,
     ) -> None:
         """Raises RuleFailed if a rule raises before the first step, and LimitReached if there is no room for the first
-        state.
+        state. Raises Unseen if the goal reads what differs between states that count as one.
         """
         super().__init__(budget, tell)
-        freeze = Freezer(cast, cast.recurrence)
-        self.space = Space(cast, bound, counts_timeouts="timeouts" in aspects, freeze=freeze)
+        if cast.recurrence.counted and orders_in(aspects):
+            raise Unseen("the order of decisions, which a search for cycles does not keep here", "use fuzz")
+        self.space = Space(cast, bound, aspects=aspects, freeze=Freezer(cast, cast.recurrence))
         self.claim = claim
         self.found: BadRun | None = None
-        viewer = StateViewer(self.space, aspects)
-        reached = cache(lambda visible: claim.missed_by(viewer.view_of(visible)) is None)
+        check = claim.goal.check
+        viewer = StateViewer(self.space, aspects, has_journals=not cast.recurrence or is_shipped(check))
+        reached = cache(lambda visible: viewer.answer(visible, lambda view: claim.missed_by(view) is None, check))
         quotient = Quotient(self.space, cast.recurrence, claim.apart)
         self.graph = Graph(self.space, quotient, lambda state: reached(viewer.visible(state)))
 

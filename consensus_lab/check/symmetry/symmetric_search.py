@@ -217,6 +217,8 @@ def search_up_to_symmetry(
     Returns the search, and a clause that says which nodes were exchanged, or why not.
     """
     exchangeable, apart = list(families(space.cast)), ""
+    if exchangeable and space.decision_order:
+        exchangeable, apart = [], "; no nodes are exchanged, because a claim reads the order of decisions"
     while exchangeable:
         search = OrbitSearch(Orbits(space, exchangeable), judge(), budget, tell)
         try:

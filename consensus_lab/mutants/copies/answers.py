@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Context, Decision
+from consensus_lab.kernel import Context
 from consensus_lab.mutants import Search, wrong
 from consensus_lab.protocols.copies.consistent import ConsistentCopy
 from consensus_lab.protocols.copies.copy import NOTHING
@@ -17,16 +17,11 @@ READ_AFTER_A_CUT = """
 """
 
 
-def never(first: Decision, second: Decision) -> bool:
-    """LATEST is about the order in which different nodes answer, so a search must tell all orders apart."""
-    return False
-
-
 @wrong(
     "a copy answers although it cannot reach the other one",
     refutes="LATEST",
     story=READ_AFTER_A_CUT,
-    search=Search(5, {"timeouts": 2, "commute": never}),
+    search=Search(5, {"timeouts": 2}),
 )
 class TakesSilenceForConsent(ConsistentCopy):
     def refuse(self, overdue: OtherOverdue, ctx: Context) -> None:
@@ -37,7 +32,7 @@ class TakesSilenceForConsent(ConsistentCopy):
     "a read returns the value from before every write",
     refutes="LATEST",
     story="copies/both-agree",
-    search=Search(6, {"commute": never}),
+    search=Search(6),
 )
 class ReadsTheOldValue(ConsistentCopy):
     def read(self, read: Read, ctx: Context) -> None:

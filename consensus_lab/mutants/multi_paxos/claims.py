@@ -2,18 +2,10 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Decision, View, invariant
+from consensus_lab.kernel import View, invariant
 from consensus_lab.protocols.multi_paxos.lease import LeaseServer
 from consensus_lab.protocols.multi_paxos.ledger import chosen, servers
-from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned, State
-
-
-def told_in_any_order(one: Decision, other: Decision) -> bool:
-    """Whether two decisions may change places.
-
-    Clients only notice if one of them asked before the other was answered.
-    """
-    return {type(one.value), type(other.value)} != {Invoked, Returned}
+from consensus_lab.protocols.multi_paxos.messages import State
 
 
 @invariant("Proposed", "a leader has proposed or learned a command for every slot before its next one")

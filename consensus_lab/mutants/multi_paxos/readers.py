@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Context, Recovered
 from consensus_lab.mutants import Search, up_to, wrong
-from consensus_lab.mutants.multi_paxos.claims import nobody_else_may_lead, told_in_any_order
+from consensus_lab.mutants.multi_paxos.claims import nobody_else_may_lead
 from consensus_lab.mutants.multi_paxos.stories import LED_BY_S1, S2_TAKES_OVER
 from consensus_lab.protocols.multi_paxos.lease import LeaseServer
 from consensus_lab.protocols.multi_paxos.messages import Request
@@ -48,7 +48,7 @@ DEPOSED = f"""
     refutes="Linearizable",
     story=DEPOSED_AND_ASKED,
     cast={"wishes": (), "reads": "index"},
-    search=Search(9, {"timeouts": 0, "commute": told_in_any_order}, after=DEPOSED),
+    search=Search(9, {"timeouts": 0}, after=DEPOSED),
 )
 class AnswersFromItsStore(ReadIndexServer):
     def read(self, request: Request, ctx: Context) -> None:
@@ -88,7 +88,7 @@ A_NEW_LEADER_IS_ASKED_AT_ONCE = f"""
     cast={"wishes": (), "reads": "index"},
     search=Search(
         7,
-        {"timeouts": 1, "commute": told_in_any_order},
+        {"timeouts": 1},
         after=up_to(A_NEW_LEADER_IS_ASKED_AT_ONCE, "submit c2 Call(Get(x))"),
     ),
 )
@@ -104,7 +104,7 @@ class ForgetsEarlierLeaders(ReadIndexServer):
     refutes="Linearizable",
     story=DEPOSED_AND_ASKED,
     cast={"wishes": (), "reads": "index"},
-    search=Search(9, {"timeouts": 0, "commute": told_in_any_order}, after=DEPOSED),
+    search=Search(9, {"timeouts": 0}, after=DEPOSED),
 )
 class ReliesOnAnOldRound(ReadIndexServer):
     def read(self, request: Request, ctx: Context) -> None:

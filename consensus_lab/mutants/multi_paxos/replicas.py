@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Context
 from consensus_lab.mutants import Search, up_to, wrong
-from consensus_lab.mutants.multi_paxos.claims import nobody_is_ahead, nothing_waits_for_nothing, told_in_any_order
+from consensus_lab.mutants.multi_paxos.claims import nobody_is_ahead, nothing_waits_for_nothing
 from consensus_lab.mutants.multi_paxos.stories import (
     LED_BY_S1,
     LOST,
@@ -321,7 +321,7 @@ A_CLIENT_IS_RESTARTED = f"""
     cast={"wishes": ()},
     search=Search(
         2,
-        {"timeouts": 0, "commute": told_in_any_order},
+        {"timeouts": 0},
         after=up_to(A_CLIENT_IS_RESTARTED, "submit c1 Call(Put(key=x, value=blue))"),
     ),
 )

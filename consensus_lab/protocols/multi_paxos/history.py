@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from consensus_lab.kernel import View
+from consensus_lab.kernel import Decision, View
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Reply, Request, Returned
 
 
@@ -25,11 +25,16 @@ class Operation(NamedTuple):
     told_before: int
 
 
+def told_in_any_order(one: Decision, other: Decision) -> bool:
+    """Whether two decisions may change places. Clients only notice if one asked before the other was answered."""
+    return {type(one.value), type(other.value)} != {Invoked, Returned}
+
+
 def operations(view: View) -> Iterator[Operation]:
-    """All operations that have returned, in the order of their returns."""
+    """All operations that have returned."""
     latest = 0
     told_before: dict[Request, int] = {}
-    for _, value in view.chronicle:
+    for _, value in view.chronicle_up_to(told_in_any_order):
         if isinstance(value, Invoked):
             told_before[value.request] = latest
         elif isinstance(value, Returned):

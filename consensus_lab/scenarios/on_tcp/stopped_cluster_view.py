@@ -10,12 +10,10 @@ from dataclasses import dataclass, field
 from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
+from consensus_lab.kernel.invariant import Commute, Unseen
+from consensus_lab.sim.world import lacks
 
 T = TypeVar("T")
-
-
-class Unseen(LookupError):
-    """An invariant needs something that is unknown after the end. The text names it."""
 
 
 @dataclass(frozen=True)
@@ -38,6 +36,9 @@ class Aftermath:
     def chronicle(self) -> Sequence[Decision]:
         _refuse("the order of decisions on different nodes")
 
+    def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
+        return self.chronicle
+
     @property
     def at_rest(self) -> bool:
         _refuse("the messages in flight")
@@ -57,14 +58,15 @@ class Aftermath:
     def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
         return summary(self, *about)
 
+    def __getattr__(self, name: str) -> NoReturn:
+        lacks(name)
+
     def unseen(self, claim: Invariant) -> str | None:
         """The unknown thing that this invariant needs. None if it can be judged."""
         try:
-            claim.check(self)
-        except Unseen as error:
-            return str(error)
-        except Exception:  # a check that raises counts as a violation, as everywhere
-            return None
+            claim.refute(self)
+        except Unseen as unseen:
+            return unseen.what
         return None
 
     def violations(self) -> tuple[Violation, ...]:

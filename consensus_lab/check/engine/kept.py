@@ -1,0 +1,183 @@
+"""What a search keeps for its claims beyond the nodes, and how it notices that a claim needs more.
+
+Everything that a search keeps makes more states differ. So it begins with the least: processes, journals, and each
+node's own decisions. A view that is asked for more never answers with a substitute. It raises `AspectNotKept`, and the
+search begins again and keeps that, too. If no search of this kind can keep it, the view raises `kernel.Unseen`, and the
+claim is not judged.
+
+Two things cannot be noticed when they are read, because the view does return something: the number of timeouts, which
+stops at a limit (`AtLeast`), and `decisions`, which are sorted by node and lack repetitions (`try_other_decisions`).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import chain, zip_longest
+from typing import Any, Literal, NoReturn, TypeVar
+
+from consensus_lab.kernel import Address, Decision, View
+from consensus_lab.kernel.cast import SHIPPED
+from consensus_lab.kernel.invariant import Commute, Unseen
+
+T = TypeVar("T")
+MOST_TIMEOUTS = 32
+"""A search without a bound on timeouts counts them up to this number, if a claim needs it."""
+MOST_ORDERS = 4
+"""After this many different `commute` functions the whole order is kept: a claim may make a new one each time."""
+REPETITIONS = (2, 9)
+"""How often `try_other_decisions` repeats each decision."""
+
+
+@dataclass(frozen=True)
+class Ordered:
+    """The order of decisions, except between those that commute."""
+
+    commute: Commute
+
+
+@dataclass(frozen=True)
+class Counted:
+    """The number of timeouts, up to this number."""
+
+    most: int
+
+
+def never(one: Decision, other: Decision) -> bool:
+    """No two decisions may change places."""
+    return False
+
+
+Aspect = Literal["at_rest", "faults", "timeouts", "repeats"] | Ordered | Counted
+Aspects = frozenset[Aspect]
+WHOLE_ORDER = Ordered(never)
+
+
+class AspectNotKept(BaseException):
+    """A claim reads something that the search did not keep. Only the search sees this: it begins again."""
+
+    def __init__(self, aspect: Aspect) -> None:
+        self.aspect = aspect
+
+
+def orders_in(aspects: Aspects) -> list[Commute]:
+    """The functions that say which decisions may change places, for the claims that read their order."""
+    return [aspect.commute for aspect in aspects if isinstance(aspect, Ordered)]
+
+
+def all_of(orders: Sequence[Commute]) -> Commute:
+    """Two decisions may change places only if all of these allow it."""
+    return lambda one, other: all(commute(one, other) for commute in orders)
+
+
+def timeouts_in(aspects: Aspects) -> int:
+    """Up to which number timeouts must be counted."""
+    return max([int("timeouts" in aspects), *(aspect.most for aspect in aspects if isinstance(aspect, Counted))])
+
+
+class AtLeast:
+    """A number of timeouts of which only the least value is known. `before` of them fired before the search began."""
+
+    def __init__(self, least: int, before: int) -> None:
+        self._least = least
+        self._before = before
+
+    def _reaches(self, number: Any) -> bool:
+        """True if it is at least this number. Raises if that is not known."""
+        if number <= self._least:
+            return True
+        if number - self._before > MOST_TIMEOUTS:
+            self._refuse()
+        raise AspectNotKept(Counted(-int(-number // 1) - self._before))
+
+    def _refuse(self, *_: object) -> NoReturn:
+        raise Unseen("the exact number of timeouts", "give --timeouts, or use fuzz")
+
+    def __bool__(self) -> bool:
+        return True
+
+    def __ge__(self, number: float) -> bool:
+        return self._reaches(number)
+
+    def __gt__(self, number: float) -> bool:
+        return self._reaches(number // 1 + 1)
+
+    def __lt__(self, number: float) -> bool:
+        return not self >= number
+
+    def __le__(self, number: float) -> bool:
+        return not self > number
+
+    def __eq__(self, number: object) -> bool:
+        return not self > number if isinstance(number, int | float) else self._refuse()
+
+    def __format__(self, _: str) -> str:
+        return repr(self)
+
+    def __repr__(self) -> str:
+        return f"{self._least} or more"
+
+    __hash__ = __index__ = __int__ = __float__ = __neg__ = __abs__ = __pow__ = __and__ = _refuse
+    __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __rmul__ = __mod__ = __rmod__ = _refuse
+    __floordiv__ = __rfloordiv__ = __truediv__ = __rtruediv__ = _refuse
+
+
+def is_shipped(check: object) -> bool:
+    """Whether a claim is one of this package, which reads the order between nodes only from the chronicle."""
+    return str(getattr(check, "__module__", "")).startswith(SHIPPED)
+
+
+class Rearranged:
+    """A view with other decisions. `depends(summary, about)`: whether a summary may read the decisions."""
+
+    def __init__(self, view: View, decisions: Sequence[Decision], depends: Callable[..., bool]) -> None:
+        self._view = view
+        self._depends = depends
+        self.decisions = decisions
+
+    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+        return summary(self, *about) if self._depends(summary, about) else self._view.derive(summary, *about)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._view, name)
+
+
+def try_other_decisions(
+    view: View,
+    question: Callable[[Any], bool],
+    answer: bool,
+    lacking: Sequence[Aspect],
+    depends: Callable[..., bool] = lambda *_: True,
+) -> None:
+    """Raise AspectNotKept if `question` has another answer when the decisions are repeated or in another order.
+
+    A `World` has all decisions in the order of time, so a user's claim may count them or compare their places without
+    asking for the chronicle. It is enough that a few other sequences change the answer: whether a run can have them,
+    the next search shows.
+    """
+    decisions = list(view.decisions)
+    for aspect in lacking:
+        others = _repeated(decisions) if aspect == "repeats" else _reordered(decisions)
+        if any(question(Rearranged(view, other, depends)) != answer for other in others):
+            raise AspectNotKept(aspect)
+
+
+def _repeated(decisions: list[Decision]) -> Iterator[list[Decision]]:
+    for times in REPETITIONS if decisions else ():
+        yield [decision for decision in decisions for _ in range(times)]
+
+
+def _reordered(decisions: list[Decision]) -> Iterator[list[Decision]]:
+    """With each node as the first, forward and backward: node after node, and the nodes in turn."""
+    by_node: dict[Address, list[Decision]] = defaultdict(list)
+    for decision in decisions:
+        by_node[decision.node].append(decision)
+    lanes, tried = list(by_node.values()), [list(map(id, decisions))]
+    for first in range(len(lanes)):
+        turned = lanes[first:] + lanes[:first]
+        for order in (turned, turned[::-1]):
+            for other in (list(chain(*order)), [each for row in zip_longest(*order) for each in row if each]):
+                if (places := list(map(id, other))) not in tried:
+                    tried.append(places)
+                    yield other
