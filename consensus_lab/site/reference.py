@@ -41,9 +41,9 @@ def help_text(*verb: str) -> str:
 
 
 def _listed(text: str) -> list[str]:
-    """The commands that a help text lists."""
-    listed = re.search(r"^Commands:\n((?:  .*\n?)+)", text, re.MULTILINE)
-    return re.findall(r"^  ([\w-]+) ", listed[1], re.MULTILINE) if listed else []
+    """The commands that a help text lists, under any heading but those of options and examples."""
+    sections = re.findall(r"^(?!Options|Examples)\w+:\n((?:  .*\n?)+)", text, re.MULTILINE)
+    return re.findall(r"^  ([\w-]+) ", "".join(sections), re.MULTILINE)
 
 
 def kernel_reference() -> str:
