@@ -77,11 +77,13 @@ nav:
       - Your own protocol: your-own-protocol.md
       - ZAB and its specification: zab-specification.md
       - A ZooKeeper server: zookeeper.md
+      - Inside the server: zookeeper-inside.md
       - Many runs at once: sweep.md
   - Reference:
       - Commands: commands.md
       - Scenario files: scenario-files.md
       - The kernel: kernel.md
+      - Measurements: measurements.md
       - Glossary: glossary.md
       - Reading list: reading.md
   - Teaching: teaching.md
