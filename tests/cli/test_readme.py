@@ -1,23 +1,31 @@
-"""What the README says to type can be typed."""
+"""What the README and the site's page of commands say to type can be typed, and that page lacks no command."""
 
 import re
 
 import pytest
 
-from consensus_lab.cli import VERBS, main
+from consensus_lab.cli import HEADINGS, main
 from tests.conftest import REPO
 from tests.site.test_build import understand
 
 README = (REPO / "README.md").read_text("utf-8")
-SHOWN = [re.split(r" {2,}", line)[0].split()[1:] for line in re.findall(r"^consensus-lab .+", README, re.MULTILINE)]
+CATALOGUE = (REPO / "course" / "pages" / "commands.md").read_text("utf-8")
+IN_README = [re.split(r" {2,}", line)[0].split() for line in re.findall(r"^consensus-lab (.+)", README, re.MULTILINE)]
 """The words of each command, without what is said of it beside it."""
 
 
-@pytest.mark.parametrize("words", SHOWN, ids=" ".join)
-def test_every_command_of_the_readme_is_one_that_the_command_line_has(words, tmp_path, monkeypatch):
+def in_tables(text: str) -> list[list[str]]:
+    """The words of each command that begins a row."""
+    return [line.split() for line in re.findall(r"^\| `consensus-lab ([^`]+)`", text, re.MULTILINE)]
+
+
+@pytest.mark.parametrize("words", IN_README + in_tables(CATALOGUE), ids=" ".join)
+def test_every_command_that_is_shown_is_one_that_the_command_line_has(words, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     understand(main, words)
 
 
-def test_the_readme_shows_every_verb():
-    assert set(VERBS) - {words[0] for words in SHOWN} == {"completion"}
+@pytest.mark.parametrize("heading", HEADINGS)
+def test_the_page_of_commands_shows_every_verb_under_the_heading_that_it_has_in_the_help(heading):
+    section = CATALOGUE.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    assert set(HEADINGS[heading]) - {words[0] for words in in_tables(section)} == set()
