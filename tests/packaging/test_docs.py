@@ -1,0 +1,88 @@
+"""The documents agree with the repository: their paths, links, layers, dependencies, settings and figures."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.zookeeper.serve.configuration.config import read_config
+from tests.conftest import REPO
+from tests.site.test_chinese_pages import BLOCK, LINK, headings
+
+PACKAGE, PAGES = REPO / "consensus_lab", REPO / "course" / "pages"
+README, ARCHITECTURE = REPO / "README.md", REPO / "ARCHITECTURE.md"
+DOCUMENTS = [README, ARCHITECTURE, *sorted(PAGES.glob("*.md")), *sorted((REPO / "course" / "zh").glob("*.md"))]
+PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
+PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
+"""A folder or a file with at least one slash. A story's name, such as zab/normal, is neither."""
+OF_THE_READER = ("class/", "raft/", "my_raft/")
+"""Folders that the reader makes."""
+
+each_document = pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: path.relative_to(REPO).as_posix())
+
+
+def read(document: Path) -> str:
+    return document.read_text("utf-8")
+
+
+def exists(path: str) -> bool:
+    """Whether this path is in the repository, in the package or beside the pages. NAME and ROLE stand for any name."""
+    pattern = re.sub(r"NAME|ROLE|01_something", "*", path)
+    return any(any(root.glob(pattern)) for root in (REPO, PACKAGE, PAGES))
+
+
+@each_document
+def test_every_path_that_it_names_exists(document):
+    named = set(PATH.findall(LINK.sub("]", read(document))))
+    assert sorted(path for path in named if not path.startswith(OF_THE_READER) and not exists(path)) == []
+
+
+def leads_somewhere(link: str) -> bool:
+    file, _, anchor = link.partition("#")
+    return (REPO / file).is_file() and (not anchor or anchor in [name for _, name in headings(read(REPO / file))])
+
+
+@pytest.mark.parametrize("document", [README, ARCHITECTURE], ids=lambda path: path.name)
+def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
+    """The build of the site checks the links of its pages."""
+    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link)] == []
+
+
+@each_document
+def test_it_does_not_install_the_package_by_its_name_alone(document):
+    """That would ask PyPI, where the name is not ours."""
+    assert re.findall(r"""install ["']?consensus-lab(?:\[[\w,]+\])?+(?! @ ).*""", read(document)) == []
+
+
+def test_the_layers_of_the_architecture_are_those_that_are_enforced():
+    drawn = [
+        [set(re.split(r" {2,}", line)[0].split(" · ")) for line in block[0].splitlines()[1:-1]]
+        for block in BLOCK.finditer(read(ARCHITECTURE))
+    ]
+    for contract in PROJECT["tool"]["importlinter"]["contracts"]:
+        if contract.get("exhaustive"):
+            layers = [set(re.findall(r"\w+", layer)) - {"__main__", "old_names"} for layer in contract["layers"]]
+            assert [layer for layer in layers if layer] in drawn
+
+
+def test_the_architecture_gives_a_reason_for_every_dependency():
+    table = read(ARCHITECTURE).partition("\n## Dependencies\n")[2].replace("_", "-")
+    explained = set(re.findall(r"[\w-]+", " ".join(re.findall(r"^\| ([^|]+)", table, re.MULTILINE))))
+    lists = [PROJECT["project"]["dependencies"], *PROJECT["project"]["optional-dependencies"].values()]
+    needed = {re.match(r"[\w-]+", requirement)[0] for listed in lists for requirement in listed}
+    assert needed - explained == {"consensus-lab"}
+
+
+def test_every_figure_in_the_readme_is_on_the_page_of_measurements():
+    figure = re.compile(r"\d+(?:[.,]\d+)+")
+    quoted = set(figure.findall(read(README).partition("\n## Speed\n")[2].partition("\n## ")[0]))
+    assert quoted
+    assert quoted - set(figure.findall(read(PAGES / "measurements.md"))) <= {"3.8"}  # the version of Apache's server
+
+
+def test_the_server_knows_every_setting_in_the_examples_of_its_page(tmp_path):
+    examples = re.findall(r'```ini title="zoo.cfg"\n(.*?)```', read(PAGES / "zookeeper.md"), re.DOTALL)
+    (tmp_path / "zoo.cfg").write_text("".join(examples), "utf-8")
+    config = read_config(tmp_path / "zoo.cfg")
+    assert (config.strangers, config.remarks) == ((), ())
