@@ -37,9 +37,10 @@ MOVED = {
     "check.fuzz.borrowing": "check.fuzz.cached_nodes",
     "check.fuzz.chains": "check.fuzz.nodes",
     "check.fuzz.finding": "check.fuzz.report",
-    "check.fuzz.inplace": "check.fuzz.mutable_nodes",
+    "check.fuzz.inplace": "check.fuzz.nodes",
     "check.fuzz.lookout": "check.incremental.monitor",
     "check.fuzz.machines": "check.fuzz.nodes",
+    "check.fuzz.mutable_nodes": "check.fuzz.nodes",
     "check.fuzz.reflexes": "check.fuzz.cached_nodes",
     "check.fuzz.run": "check.fuzz.simulation",
     "check.fuzz.scene": "check.incremental.recorded_view",
@@ -248,6 +249,8 @@ RENAMED: dict[str, str] = {
     "lab.replaying:told_by": "scenarios.targets:told_by",
     "lab.sweep.campaign:WideCampaign": "sweep.campaign:ParallelCampaign",
     "lab.sweep:WideCampaign": "sweep:ParallelCampaign",
+    "protocols.zab.runs:RunPeer": "zookeeper.quorum.batches:BatchPeer",
+    "protocols.zab.runs:with_runs": "zookeeper.quorum.batches:with_missed",
     "tui.desk:Desk": "tui.view_model:ViewModel",
     "tui.offers:Offer": "tui.next_steps:NextStep",
     "tui.offers:offers": "tui.next_steps:next_steps",
@@ -256,6 +259,10 @@ RENAMED: dict[str, str] = {
     "tui.telling:said": "tui.describe:choice_text",
     "tui.telling:standing": "tui.describe:node_status",
     "tui.tones:Tones": "tui.colours:Colours",
+    "zookeeper.processors.audit:Deed": "zookeeper.core.processors.audit:AuditEntry",
+    "zookeeper.replay:Birth": "zookeeper.core.replay:Create",
+    "zookeeper.replay:read_birth": "zookeeper.core.replay:read_create",
+    "zookeeper.requests:Row": "zookeeper.core.requests:Batch",
 }
 """Renamed classes and functions: "old.module:Name" to "new.module:Name"."""
 EMPTY = ("lab",)

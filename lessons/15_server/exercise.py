@@ -41,8 +41,8 @@ class PatientProcessor(SyncRequestProcessor):
     def durable(self, count: int) -> None:
         # With these lines some clients get an answer before their write is on the disk. Repair them:
         #     while len(self):
-        #         apply, row = self.next_row(len(self))
-        #         apply(row)
+        #         apply, batch = self.next_batch(len(self))
+        #         apply(batch)
         raise NotImplementedError("How many writes may you answer? In which order?")
 
 

@@ -70,9 +70,9 @@ class PatientProcessor(SyncRequestProcessor):
 
     def durable(self, count: int) -> None:
         while count:
-            apply, row = self.next_row(count)
-            count -= len(row.writes)
-            apply(row)
+            apply, batch = self.next_batch(count)
+            count -= len(batch.writes)
+            apply(batch)
 
 
 class OrderlyConnection(Connection):

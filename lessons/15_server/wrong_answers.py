@@ -35,8 +35,8 @@ class AnswersAll(PatientProcessor):
 
     def durable(self, count):
         while len(self):
-            apply, row = self.next_row(len(self))
-            apply(row)
+            apply, batch = self.next_batch(len(self))
+            apply(batch)
 
 
 class Overtakes(OrderlyConnection):

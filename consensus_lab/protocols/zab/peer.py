@@ -22,6 +22,7 @@ class Peer(Leader, Follower, Observer):
     """Apache ZooKeeper 3.9, QuorumPeer. States LOOKING, FOLLOWING, LEADING and OBSERVING."""
 
     role: ClassVar[str] = "server"
+    ON_CONNECTION: ClassVar[frozenset[type]] = PACKETS  # these count only on the connection on which they were sent
     key_fields = ("state", "has", "last_committed", "zab_state", "current_epoch")
 
     @property
@@ -61,11 +62,16 @@ class Peer(Leader, Follower, Observer):
 
     def receive(self, message: Any, ctx: Context) -> bool:
         """Handle a message, unless it belongs to an earlier connection."""
-        if type(message) in PACKETS and not self.is_connected_with(ctx.sender, ctx):
+        if type(message) in self.ON_CONNECTION and not self.is_connected_with(ctx.sender, ctx):
             ctx.note(f"ignored: {ctx.sender} sent it on an earlier connection")
             ctx.refuse(f"has a new connection with {ctx.sender}, or none")
             return False
-        return super().receive(message, ctx)
+        has_rule = super().receive(message, ctx)
+        self.after_rule(ctx)
+        return has_rule
+
+    def after_rule(self, ctx: Context) -> None:
+        """Do what must wait until a rule has ended. Only subclasses have such work."""
 
     def is_connected_with(self, sender: Address, ctx: Context) -> bool:
         """Whether there is a connection to this sender. Messages to itself need none."""

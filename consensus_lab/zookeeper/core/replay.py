@@ -43,7 +43,7 @@ class Write(NamedTuple):
     version: int
 
 
-class Birth(NamedTuple):
+class Create(NamedTuple):
     """A decoded create of a node with the open ACL."""
 
     cxid: int
@@ -67,7 +67,7 @@ def read_write(record: bytes) -> Write | None:
     return _new(Write, (cxid, zxid, time, path, record[path_end + 4 : end], _int(record, end)[0]))
 
 
-def read_birth(record: bytes) -> Birth | None:
+def read_create(record: bytes) -> Create | None:
     """Decode a common create. Return None for one of another form."""
     client, cxid, zxid, time, type, length = _head(record)
     path_end = PATH + length
@@ -79,17 +79,17 @@ def read_birth(record: bytes) -> Birth | None:
     path = str(record[PATH:path_end], "utf-8", "replace")
     ephemeral, cversion = _ephemeral_and_cversion(record, end + len(OPEN_LIST))
     node = DataNode(record[path_end + 4 : end], OPEN_ID, zxid, time, client if ephemeral else 0)
-    return _new(Birth, (cxid, zxid, path[: path.rfind("/")], path, node, cversion))
+    return _new(Create, (cxid, zxid, path[: path.rfind("/")], path, node, cversion))
 
 
 class Replay:
-    """Applies common transactions, and compares only the last digest of a row. Call `end` after the last one."""
+    """Applies common transactions, and compares only the last digest of a batch. Call `end` after the last one."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
         self._tree = database.tree
         self._digest_from = database.digest_from_zxid  # earlier ones may already be applied
-        self._births: dict[str, Birth] = {}  # new nodes below one parent, which are added to the tree together
+        self._creates: dict[str, Create] = {}  # new nodes below one parent, which are added to the tree together
         self._parent_path: str | None = None
         self.last: bytes | None = None  # the last transaction, until its digest is compared
 
@@ -112,30 +112,30 @@ class Replay:
         return True
 
     def _create(self, record: bytes) -> bool:
-        birth = read_birth(record)
-        if birth is None or birth.zxid < self._digest_from:
+        create = read_create(record)
+        if create is None or create.zxid < self._digest_from:
             return False
-        if birth.parent_path != self._parent_path:
+        if create.parent_path != self._parent_path:
             self.settle()
-            self._parent_path = birth.parent_path if birth.parent_path in self._tree.nodes else None
-        path = birth.path
-        if self._parent_path is None or path in self._tree.nodes or path in self._births:
+            self._parent_path = create.parent_path if create.parent_path in self._tree.nodes else None
+        path = create.path
+        if self._parent_path is None or path in self._tree.nodes or path in self._creates:
             return False
-        self._births[path] = birth
+        self._creates[path] = create
         return True
 
     def settle(self) -> None:
         """Add the new nodes to the tree."""
         self._parent_path = None
-        if self._births:
-            births, self._births = self._births, {}
-            tree, last = self._tree, next(reversed(births.values()))
-            if tree.is_unobserved(last.parent_path, births):
-                nodes = {path: birth.node for path, birth in births.items()}
+        if self._creates:
+            creates, self._creates = self._creates, {}
+            tree, last = self._tree, next(reversed(creates.values()))
+            if tree.is_unobserved(last.parent_path, creates):
+                nodes = {path: create.node for path, create in creates.items()}
                 tree.add_unobserved(last.parent_path, nodes, OPEN_ACL_UNSAFE, last.parent_cversion, last.zxid)
             else:
-                for path, birth in births.items():
-                    tree.add(path, birth.node, OPEN_ACL_UNSAFE, birth.parent_cversion, birth.zxid)
+                for path, create in creates.items():
+                    tree.add(path, create.node, OPEN_ACL_UNSAFE, create.parent_cversion, create.zxid)
             tree.last_processed_zxid = last.zxid
 
     def end(self) -> None:
@@ -151,7 +151,7 @@ WAYS = {OpCode.set_data: Replay._write, OpCode.create: Replay._create, OpCode.cr
 
 
 def replay_all(database: Database, records: Iterable[bytes]) -> None:
-    """Apply these transactions in order. In a row of common ones, only the last digest is compared."""
+    """Apply these transactions in order. In a batch of common ones, only the last digest is compared."""
     replay = Replay(database)
     for record in records:
         if not replay.take(record):

@@ -143,7 +143,7 @@ class Request:
 
 
 @dataclass(slots=True)
-class Row:
+class Batch:
     """Successive writes from one connection, or from this server itself, that arrived together."""
 
     connection: Connection | None

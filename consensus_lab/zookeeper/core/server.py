@@ -12,7 +12,7 @@
     server.tick(now)                                # about once per tick: sessions and containers expire
     server.closed(connection)                       # the connection ended, or was closed because of `closing`
 
-Data that arrives together is one batch: call `receive` for all of it, then write the log once. A read is answered when
+Writes that arrive together are a batch: call `receive` for all data, then write the log once. A read is answered when
 it is received, and a write when it is durable. A read that follows a write on the same connection is answered after
 it, so that the answers on a connection have the order of its requests. (Apache: ZooKeeperServer.java,
 NIOServerCnxn.java.)
@@ -35,7 +35,7 @@ from consensus_lab.zookeeper.core.large_requests import LargeRequests
 from consensus_lab.zookeeper.core.processors import Chain, standalone_chain
 from consensus_lab.zookeeper.core.processors.audit import Audit
 from consensus_lab.zookeeper.core.processors.hot import CreateDecoder, HotReads, decode_set_data
-from consensus_lab.zookeeper.core.processors.hot_writes import HotWrites, TakeRow
+from consensus_lab.zookeeper.core.processors.hot_writes import HotWrites, TakeBatch
 from consensus_lab.zookeeper.core.processors.reads import WAYS, Reads
 from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral, decode_request
 from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
@@ -98,7 +98,7 @@ class Server:
         self.large = LargeRequests(settings.large_request_threshold, settings.large_requests_most)
         self._reads = self._quick_reads = self._ways_to_read()
         self._hot = HotWrites(*self._chain)
-        self._rows = {} if audit else self._short_ways_to_take()
+        self._fast_paths = {} if audit else self._make_fast_paths()
         self._takes = self._limited(self._ways_to_take())
 
     def _make_tracker(self, now: Now) -> SessionTracker:
@@ -118,7 +118,7 @@ class Server:
 
     def take_no_short_cuts(self) -> None:
         """Pass every request through each part of the server, so that a part can be replaced. This is slower."""
-        self._quick_reads, self._rows = {}, {}
+        self._quick_reads, self._fast_paths = {}, {}
 
     def connect(self, address: str, now: Now, ids: Ids = ()) -> Connection:
         """Register a new client from `address`. `ids` are further ids that it has proven."""
@@ -157,6 +157,10 @@ class Server:
     def take_records(self) -> list[bytes]:
         """Remove and return the transactions for the log, in order. Call `durable` when they are written."""
         return self._chain.sync.take_records()
+
+    def take_batch(self) -> list[Any]:
+        """Remove and return the new writes in the form in which they leave this server: here, as log records."""
+        return self.take_records()
 
     def durable(self, count: int, now: Now) -> None:
         """Apply and answer the next `count` transactions, which are now on disk, and the reads that waited for them."""
@@ -216,7 +220,7 @@ class Server:
     def _take_frames(self, connection: Connection, data: bytes, at: int) -> int:
         """Take in every complete frame from `at` on. Returns the offset of the first incomplete one."""
         admitted = self._identification.admits(connection) and not connection.throttled
-        reads, rows, takes = (self._quick_reads, self._rows, self._takes) if admitted else (NOTHING, NOTHING, NOTHING)
+        reads, fast, takes = (self._quick_reads, self._fast_paths, self._takes) if admitted else (NOTHING,) * 3
         longest, end = self.settings.longest_frame, len(data)
         count = xid = type = said = 0
         while end - at >= HEAD.size and said < MOST_ANSWERED:
@@ -224,7 +228,7 @@ class Server:
             stop = at + 4 + length
             if stop > end or not 8 <= length <= longest:
                 break
-            if type in rows and (taken := self._take_row(type, connection, data, at)) > at:
+            if type in fast and (taken := self._take_on_fast_path(type, connection, data, at)) > at:
                 at = taken
                 continue
             count += 1
@@ -245,13 +249,13 @@ class Server:
         self._count(connection, count, xid, type)
         return at
 
-    def _take_row(self, type: int, connection: Connection, data: bytes, at: int) -> int:
-        """Take in successive writes. Returns the offset of the first unusual one."""
+    def _take_on_fast_path(self, type: int, connection: Connection, data: bytes, at: int) -> int:
+        """Take in a batch of writes. Returns the offset of the first unusual one."""
         session = connection.session
         if session is None or not self._owns(session) or len(data) - at > self.settings.longest_frame:
             return at
         before = connection.written
-        at = self._rows[type](connection, data, at)
+        at = self._fast_paths[type](connection, data, at)
         self.received += connection.written - before
         connection.received += connection.written - before
         return at
@@ -261,7 +265,7 @@ class Server:
         return session.owner is HERE
 
     def _count(self, connection: Connection, count: int, xid: int, type: int) -> None:
-        """Update the statistics for a batch. Its reads were answered at once."""
+        """Update the statistics for data that arrived together. Its reads were answered at once."""
         self.received += count
         connection.received += count
         if type in self._reads and not connection.waiting:
@@ -314,7 +318,7 @@ class Server:
         takes[OpCode.close_session] = self._close_session
         return takes
 
-    def _short_ways_to_take(self) -> dict[int, TakeRow]:
+    def _make_fast_paths(self) -> dict[int, TakeBatch]:
         """The fast path for frequent writes.
 
         Not used if quotas are enforced, digests are off, or large requests are limited.

@@ -1,13 +1,13 @@
-"""Runs: several transactions that travel through ZAB as one message.
+"""Batches: several transactions that travel through ZAB as one message.
 
 No paper mentions them, but a busy server needs them. A leader proposes hundreds of transactions at once, and their
 proposals, acknowledgements and commits arrive together. To handle each one by itself costs more than everything else
-that a server does with it. `RunPeer` has one more rule for each of these messages. A run does exactly what its
+that a server does with it. `BatchPeer` has one more rule for each of these messages. A batch does exactly what its
 transactions would do one by one; a property test compares the two. On the wire every transaction still has its own
 packets, as Apache's servers expect.
 
-A subclass may override a rule that a run would leave out, such as `may_commit`. Then `RunPeer` takes every run apart
-and calls the rules for each transaction, so the subclass decides.
+So a live leader does not call `propose`, `may_commit` and `commit` of `protocols.zab`. But a user's class may replace
+such a rule (see `own_rules`). Then `BatchPeer` takes every batch apart and runs the rules for each transaction.
 """
 
 from __future__ import annotations
@@ -33,14 +33,7 @@ from consensus_lab.protocols.zab.messages import (
     Zxid,
 )
 from consensus_lab.protocols.zab.peer import Peer
-
-ONE_BY_ONE = frozenset({
-    "propose", "hear_ack", "hear_proposal_ack", "may_commit", "commit",
-    "follow_proposal", "is_duplicate", "log_proposal", "keep", "follow_commit", "deliver", "observe", "take",
-    "observe_proposal", "observe_commit", "queue_proposal", "leaves_gap", "queue_commit",
-    "process_next", "announce", "answered",
-})  # fmt: skip
-"""Rules, and methods of rules, that a run does not call."""
+from consensus_lab.zookeeper.quorum.own_rules import passed_over_by_batches
 
 
 @message
@@ -117,8 +110,8 @@ class Missed:
         return hash(self.txns[-1].zxid)
 
 
-RUNS = frozenset({Proposals, Acks, Commits, Informs, Missed})
-"""The messages that count only on the connection on which they were sent, as the packets that they stand for."""
+BATCHES = frozenset({Proposals, Acks, Commits, Informs, Missed})
+"""The messages that stand for several packets."""
 
 
 def numbers(first: Zxid, last: Zxid) -> Iterator[Zxid]:
@@ -126,7 +119,7 @@ def numbers(first: Zxid, last: Zxid) -> Iterator[Zxid]:
     return (Zxid(last.epoch, counter) for counter in range(first.counter, last.counter + 1))
 
 
-def with_runs(packets: Iterable[Any]) -> Iterator[Any]:
+def with_missed(packets: Iterable[Any]) -> Iterator[Any]:
     """Yield the same packets, with one `Missed` for all neighbouring proposals that are followed by their commits."""
     txns, proposal = list[Txn](), None
     for packet in packets:
@@ -149,40 +142,40 @@ def with_runs(packets: Iterable[Any]) -> Iterator[Any]:
 
 
 @dataclass
-class RunPeer(Peer):
-    """A ZAB server that also handles runs. Apache ZooKeeper 3.9, QuorumPeer.
+class BatchPeer(Peer):
+    """A ZAB server that also handles batches. Apache ZooKeeper 3.9, QuorumPeer.
 
     `acked` says how far each disk has come in this epoch.
     """
 
-    in_runs: ClassVar[bool] = True
+    ON_CONNECTION = Peer.ON_CONNECTION | BATCHES
+    in_batches: ClassVar[bool] = True  # False: every batch is taken apart
 
     acked: dict[Address, Zxid] = field(default_factory=dict)
 
     def __init_subclass__(cls, **keywords: object) -> None:
         super().__init_subclass__(**keywords)
-        cls.in_runs = cls.in_runs and not ONE_BY_ONE & vars(cls).keys()
+        cls.in_batches = cls.in_batches and not passed_over_by_batches(cls)
 
-    def receive(self, message: Any, ctx: Context) -> bool:
-        """Handle a message. A run of an earlier connection is ignored, like a packet."""
-        if type(message) in RUNS and not self.is_connected_with(ctx.sender, ctx):
-            ctx.note(f"ignored: {ctx.sender} sent it on an earlier connection")
-            return False
-        return super().receive(message, ctx)
+    def one_by_one(self, packets: Iterable[Any], ctx: Context) -> None:
+        """Run the rule for each packet of a batch. If one of them ends the connection, the others do not count."""
+        for packet in packets:
+            if self.is_connected_with(ctx.sender, ctx) and (rule := self.rule_for(packet)):
+                getattr(self, rule.method)(packet, ctx)
 
-    def may_run(self) -> bool:
-        """Whether runs are handled as such.
+    def takes_batches(self) -> bool:
+        """Whether batches are handled as such.
 
         During synchronisation they are not, because proposals wait for NEWLEADER.
         """
-        return self.in_runs and self.zab_state is ZabState.BROADCAST
+        return self.in_batches and self.zab_state is ZabState.BROADCAST
 
     # -- a leader ------------------------------------------------------------------------------------------------------
 
     @upon(Prepared, when=State.LEADING)
-    def propose_run(self, prepared: Prepared, ctx: Context) -> None:
+    def propose_batch(self, prepared: Prepared, ctx: Context) -> None:
         """Have these transactions logged by all, this server included."""
-        if not self.may_run():
+        if not self.takes_batches():
             for txn in prepared.txns:
                 if self.state is State.LEADING:
                     self.propose(txn.session, txn.cxid, txn.body, ctx)
@@ -203,12 +196,10 @@ class RunPeer(Peer):
 
     @upon(Acks, when=State.LEADING)
     def hear_acks(self, acks: Acks, ctx: Context) -> None:
-        """Count a run of ACKs. The first ACK of a learner is for NEWLEADER, and is handled by itself."""
+        """Count a batch of ACKs. The first ACK of a learner is for NEWLEADER, and is handled by itself."""
         handler = self.handlers.get(ctx.sender)
-        if not self.may_run() or (handler and handler.stage is Stage.SYNCING):
-            for zxid in numbers(acks.first, acks.last):
-                if self.state is State.LEADING and self.handlers.get(ctx.sender) is handler:
-                    self.hear_ack(ACK(zxid), ctx)
+        if not self.takes_batches() or (handler and handler.stage is Stage.SYNCING):
+            self.one_by_one(map(ACK, numbers(acks.first, acks.last)), ctx)
             return
         if handler:
             for owed in handler.unacked, handler.unacked_next:
@@ -219,7 +210,7 @@ class RunPeer(Peer):
 
     def hear_proposal_ack(self, zxid: Zxid, ctx: Context) -> None:
         """Count a single ACK."""
-        if self.may_run():
+        if self.takes_batches():
             self.count_acks(zxid, ctx)
         else:
             super().hear_proposal_ack(zxid, ctx)
@@ -244,7 +235,7 @@ class RunPeer(Peer):
                 return
 
     def commit_to(self, last: Zxid, ctx: Context) -> None:
-        """Commit a run: tell all, deliver it, and answer the syncs that waited for it."""
+        """Commit a batch: tell all, deliver it, and answer the syncs that waited for it."""
         following = self.history.next_pending
         assert following is not None, f"{last} is committed, and nothing is next"
         ctx.broadcast(self.hearing(participant=True), Commits(following.zxid, last), eager=True)
@@ -258,14 +249,14 @@ class RunPeer(Peer):
 
     def take_sync(self, learner: Address, request: SyncRequest, ctx: Context) -> None:
         """Answer a sync when all present proposals are committed."""
-        if self.may_run() and self.history.next_pending is not None:
+        if self.takes_batches() and self.history.next_pending is not None:
             self.syncs.setdefault(self.last_proposed, []).append((learner, request))
         else:
             super().take_sync(learner, request, ctx)
 
     def queue(self, learner: Address, packets: Iterable[Any], ctx: Context) -> None:
         """Send these packets. A learner may lack thousands of transactions, and one message brings them."""
-        super().queue(learner, with_runs(packets) if self.in_runs else packets, ctx)
+        super().queue(learner, with_missed(packets) if self.in_batches else packets, ctx)
 
     def forget_acks(self, learner: Address) -> None:
         """Forget the ACKs of a learner that is brought up to date again.
@@ -284,11 +275,10 @@ class RunPeer(Peer):
 
     @upon(Proposals, when=State.FOLLOWING)
     def follow_proposals(self, proposals: Proposals, ctx: Context) -> None:
-        """Log a run, and acknowledge it when all of it is on disk."""
+        """Log a batch, and acknowledge it when all of it is on disk."""
         txns = proposals.txns
-        if not self.may_run() or txns[0].zxid <= self.history.last_logged:
-            for txn in txns:
-                self.follow_proposal(PROPOSAL(txn), ctx)
+        if not self.takes_batches() or txns[0].zxid <= self.history.last_logged:
+            self.one_by_one(map(PROPOSAL, txns), ctx)
             return
         ctx.force(LoggedRun(txns))
         self.history.extend(txns)
@@ -296,25 +286,22 @@ class RunPeer(Peer):
 
     @upon(Commits, when=State.FOLLOWING)
     def follow_commits(self, commits: Commits, ctx: Context) -> None:
-        """Deliver a run, because a quorum has it.
+        """Deliver a batch, because a quorum has it.
 
         The first must be the next transaction here, and the last must be logged.
         """
         following = self.history.next_pending
         fits = following is not None and following.zxid == commits.first and commits.last <= self.history.last_logged
-        if self.may_run() and fits:
+        if self.takes_batches() and fits:
             self.process_to(commits.last, ctx)
-            return
-        for zxid in numbers(commits.first, commits.last):
-            if self.state is State.FOLLOWING:
-                self.follow_commit(COMMIT(zxid), ctx)
+        else:
+            self.one_by_one(map(COMMIT, numbers(commits.first, commits.last)), ctx)
 
     @upon(Informs, when=State.OBSERVING)
-    def observe_run(self, informs: Informs, ctx: Context) -> None:
-        """Log and deliver a run of committed transactions."""
-        if not self.may_run() or informs.txns[0].zxid <= self.history.last_logged:
-            for txn in informs.txns:
-                self.observe(INFORM(txn), ctx)
+    def observe_batch(self, informs: Informs, ctx: Context) -> None:
+        """Log and deliver a batch of committed transactions."""
+        if not self.takes_batches() or informs.txns[0].zxid <= self.history.last_logged:
+            self.one_by_one(map(INFORM, informs.txns), ctx)
             return
         ctx.append(LoggedRun(informs.txns))
         self.history.extend(informs.txns)
@@ -323,17 +310,11 @@ class RunPeer(Peer):
     @upon(Missed, when=LEARNING)
     def catch_up_with(self, missed: Missed, ctx: Context) -> None:
         """Take over transactions that are committed."""
-        if self.in_runs and self.zab_state is ZabState.SYNCHRONIZATION and self.continues(missed.txns):
+        if self.in_batches and self.zab_state is ZabState.SYNCHRONIZATION and self.continues(missed.txns):
             self.not_logged += missed.txns
             self.to_commit += [txn.zxid for txn in missed.txns]
-            return
-        for txn in missed.txns:
-            if self.state is State.FOLLOWING:
-                self.follow_proposal(PROPOSAL(txn), ctx)
-                self.follow_commit(COMMIT(txn.zxid), ctx)
-            elif self.state is State.OBSERVING:
-                self.observe_proposal(PROPOSAL(txn), ctx)
-                self.observe_commit(COMMIT(txn.zxid), ctx)
+        else:
+            self.one_by_one((packet for txn in missed.txns for packet in (PROPOSAL(txn), COMMIT(txn.zxid))), ctx)
 
     def queue_proposal(self, txn: Txn, ctx: Context) -> None:
         """Keep a proposal during synchronisation, unless the snapshot contains it."""
@@ -367,11 +348,11 @@ class RunPeer(Peer):
 
     def persist_history(self, ctx: Context) -> None:
         """Write what the leader has sent as committed in one record for each epoch."""
-        committed = self.committed_proposals() if self.in_runs else ()
+        committed = self.committed_proposals() if self.in_batches else ()
         super().persist_history(ctx)  # the rest: a snapshot from the leader
         write = ctx.append if self.state is State.OBSERVING else ctx.force
-        for _, run in groupby(committed, key=lambda txn: txn.zxid.epoch):
-            txns = tuple(run)
+        for _, batch in groupby(committed, key=lambda txn: txn.zxid.epoch):
+            txns = tuple(batch)
             write(LoggedRun(txns))
             self.history.extend(txns)
             self.history.process_to(txns[-1].zxid)

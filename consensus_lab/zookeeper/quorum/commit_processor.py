@@ -3,8 +3,8 @@
 The leader receives the requests of a session in order. So a transaction with the cxid of the oldest waiting request of
 its session is the answer to that request.
 
-Transactions come in rows: those of other servers' clients, and those that one client here has sent together. A row is
-applied and answered at once. (Apache: CommitProcessor.java, FinalRequestProcessor.java.)
+Transactions come in batches: those of other servers' clients, and those that one client here has sent together. A batch
+is applied and answered at once. (Apache: CommitProcessor.java, FinalRequestProcessor.java.)
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connecti
 from consensus_lab.zookeeper.core.data_node import STAT
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
-from consensus_lab.zookeeper.core.replay import Birth, Replay, Write, read_birth, read_write
-from consensus_lab.zookeeper.core.requests import Request, Row
+from consensus_lab.zookeeper.core.replay import Create, Replay, Write, read_create, read_write
+from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
@@ -32,7 +32,7 @@ _int = struct.Struct(">i").pack
 
 
 class Asked(NamedTuple):
-    """What requests have in common that a client has sent together. Without a `connection`, this server asks itself."""
+    """What the forwarded writes of a batch have in common. Without a `connection`, this server asks itself."""
 
     connection: Connection | None
     session: int
@@ -42,7 +42,7 @@ class Asked(NamedTuple):
 
 
 class CommitProcessor:
-    """Applies transactions with `process`. `waiting` has the cxid of each forwarded request, by session."""
+    """Applies transactions with `process`. `waiting` has the cxid of each forwarded write, by session."""
 
     def __init__(self, database: Database, final: FinalRequestProcessor) -> None:
         self.waiting: dict[int, deque[tuple[int, Asked]]] = {}
@@ -55,20 +55,20 @@ class CommitProcessor:
         return sum(map(len, self.waiting.values()))
 
     def expect(self, asked: Asked, xids: Iterable[int]) -> None:
-        """Note that requests were forwarded to the leader."""
+        """Note that writes were forwarded to the leader."""
         self.waiting.setdefault(asked.session, deque()).extend((xid, asked) for xid in xids)
 
     def process(self, txns: Iterable[Txn], now: Now) -> int:
         """Apply committed transactions, and answer the clients here. Return the number of answers."""
         answered, replay = 0, Replay(self._database)
-        for asked, row in groupby(txns, key=self._take_asked):
+        for asked, batch in groupby(txns, key=self._take_asked):
             if asked is not None:
-                records = [txn.body for txn in row]
+                records = [txn.body for txn in batch]
                 answered += len(records)
                 replay.settle()
                 self._answer(asked, records, replay, now)
                 continue
-            for txn in row:
+            for txn in batch:
                 if not replay.take(txn.body):
                     replay.end()
                     self._apply(None, txn.body, now)
@@ -108,10 +108,10 @@ class CommitProcessor:
                 self._answer_writes(asked.connection, asked.now, writes)
             return len(writes)
         if asked.type in (OpCode.create, OpCode.create2):
-            births = self._births(records)
-            if births:
-                self._answer_births(asked, births)
-            return len(births)
+            creates = self._creates(records)
+            if creates:
+                self._answer_creates(asked, creates)
+            return len(creates)
         return 0
 
     def _writes(self, records: Sequence[bytes]) -> list[Write]:
@@ -124,15 +124,15 @@ class CommitProcessor:
             writes.append(write)
         return writes
 
-    def _births(self, records: Sequence[bytes]) -> list[Birth]:
+    def _creates(self, records: Sequence[bytes]) -> list[Create]:
         """Do the same for creates."""
-        births, nodes, known = list[Birth](), self._tree.nodes, self._database.digest_from_zxid
+        creates, nodes, known = list[Create](), self._tree.nodes, self._database.digest_from_zxid
         for record in records:
-            birth = read_birth(record)
-            if birth is None or birth.parent_path not in nodes or birth.path in nodes or birth.zxid < known:
+            create = read_create(record)
+            if create is None or create.parent_path not in nodes or create.path in nodes or create.zxid < known:
                 break
-            births.append(birth)
-        return births
+            creates.append(create)
+        return creates
 
     def _answer_writes(self, connection: Connection, now: Now, writes: list[Write]) -> None:
         """Write nodes. Each answer is the Stat after the write."""
@@ -142,17 +142,17 @@ class CommitProcessor:
                 node = tree.set_data(path, data, version, zxid, time)
                 out.append(REPLY.pack(HEADER_SIZE + STAT.size, cxid, zxid, 0) + node.encoded_stat())
             tree.last_processed_zxid = zxid
-        self._final.note(connection, Row(connection, now, writes), Served(OpCode.set_data, cxid, zxid))
+        self._final.note(connection, Batch(connection, now, writes), Served(OpCode.set_data, cxid, zxid))
 
-    def _answer_births(self, asked: Asked, births: list[Birth]) -> None:
+    def _answer_creates(self, asked: Asked, creates: list[Create]) -> None:
         """Create nodes, as the leader does for its own clients. The answer is the path, for a create2 also the Stat."""
-        rows = []
-        for cxid, zxid, parent_path, path, node, cversion in births:
+        writes = []
+        for cxid, zxid, parent_path, path, node, cversion in creates:
             name = path.encode()
             told = _int(len(name)) + name + (b"" if asked.type == OpCode.create else node.encoded_stat())
             reply = REPLY.pack(HEADER_SIZE + len(told), cxid, zxid, 0) + told
-            rows.append((asked.type, cxid, zxid, parent_path, path, node, cversion, reply, None))
-        self._final.create(Row(asked.connection, asked.now, rows))
+            writes.append((asked.type, cxid, zxid, parent_path, path, node, cversion, reply, None))
+        self._final.create(Batch(asked.connection, asked.now, writes))
 
     def _apply(self, asked: Asked | None, record: bytes, now: Now) -> None:
         """Apply one transaction on the general path: a client here asked for it, or may have to be told of it."""
@@ -161,4 +161,4 @@ class CommitProcessor:
         request = Request(connection, header.client_id, header.cxid, type, None, ids, came)
         request.zxid, request.txn_type, request.txn = header.zxid, header.type, txn
         request.digest = digest.tree_digest & LONG_MASK if digest is not None else None
-        self._final.process(Row(connection, Now(header.time, came.elapsed), [request]))
+        self._final.process(Batch(connection, Now(header.time, came.elapsed), [request]))

@@ -1,6 +1,6 @@
 """The server that a leader's clients connect to. It also validates the writes of the learners' clients.
 
-A learner's request goes into the same Prep as those of the leader's own clients, so all writes have one order. The
+A forwarded write goes into the same Prep as those of the leader's own clients, so all writes have one order. The
 leader also learns here which sessions of other servers are alive, and which server each one is connected to. (Apache:
 LeaderZooKeeperServer.java, LeaderSessionTracker.java.)
 """
@@ -73,45 +73,45 @@ class LeadingServer(Server):
         """Stop leading. Forget the outstanding changes, because they may never be committed."""
         self._chain.prep.changes.end()
 
-    def take_requests(self, learner: Address, requests: Sequence[REQUEST], now: Now) -> None:
+    def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST], now: Now) -> None:
         """Process writes that a learner has forwarded.
 
-        Consecutive requests with the same client and type are packed into frames, as if the client had sent them here.
+        Consecutive writes with the same client and type are packed into frames, as if the client had sent them here.
         As many as possible then take the fast path of `hot_writes`.
         """
         self._set_time(now)
         owner, at = self._owner(learner), 0
-        while at < len(requests):
-            asked = requests[at]
-            if asked.type in self._rows and self._speaks(asked.session, owner):
+        while at < len(writes):
+            asked = writes[at]
+            if asked.type in self._fast_paths and self._is_owned_by(asked.session, owner):
                 end, session, type = at + 1, asked.session, asked.type
-                while end < len(requests) and requests[end].session == session and requests[end].type == type:
+                while end < len(writes) and writes[end].session == session and writes[end].type == type:
                     end += 1
-                at += self._take_remote_row(requests[at:end])
-            if at < len(requests):
-                self._take_request(owner, requests[at], now)
+                at += self._take_forwarded_batch(writes[at:end])
+            if at < len(writes):
+                self._take_forwarded_write(owner, writes[at], now)
                 at += 1
 
-    def _speaks(self, id: int, owner: Address) -> bool:
+    def _is_owned_by(self, id: int, owner: Address) -> bool:
         """Return whether the session is open and belongs to this learner."""
         session = self.sessions.sessions.get(id)
         return session is not None and session.owner is owner and not session.closing
 
-    def _take_remote_row(self, requests: Sequence[REQUEST]) -> int:
-        """Process requests of one client on the fast path. Returns how many came before the first unusual one."""
-        first = requests[0]
+    def _take_forwarded_batch(self, writes: Sequence[REQUEST]) -> int:
+        """Process writes of one client on the fast path. Returns how many came before the first unusual one."""
+        first = writes[0]
         client = self._remote.get(first.session)
         if client is None or client.session is not self.sessions.sessions[first.session]:
             client = self._remote[first.session] = self.connect("", self.now)
             client.session = self.sessions.sessions[first.session]
             client.closing = True  # replies written here are discarded: the client's own server answers it
-        frames = [_frame.pack(len(asked.request) + 8, asked.cxid, asked.type) + asked.request for asked in requests]
+        frames = [_frame.pack(len(asked.request) + 8, asked.cxid, asked.type) + asked.request for asked in writes]
         before = client.written
-        self._rows[first.type](client, b"".join(frames), 0)
+        self._fast_paths[first.type](client, b"".join(frames), 0)
         return client.written - before
 
-    def _take_request(self, owner: Address, asked: REQUEST, now: Now) -> None:
-        """Process one request on the general path."""
+    def _take_forwarded_write(self, owner: Address, asked: REQUEST, now: Now) -> None:
+        """Process one forwarded write on the general path."""
         type, record = asked.type, None
         try:
             if type == OpCode.create_session:

@@ -26,7 +26,7 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.processors import Chain
 from consensus_lab.zookeeper.core.processors.audit import Audit
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
-from consensus_lab.zookeeper.core.processors.hot_writes import TakeRow
+from consensus_lab.zookeeper.core.processors.hot_writes import TakeBatch
 from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
 from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral
 from consensus_lab.zookeeper.core.server import Decode, Server
@@ -50,7 +50,7 @@ FREQUENT = (OpCode.set_data, OpCode.create, OpCode.create2)
 
 
 class LearningServer(Server):
-    """`take_records` returns the requests for the leader, and `committed` applies the transactions that come back."""
+    """`take_batch` returns the forwarded writes, and `committed` applies the transactions that come back."""
 
     def _make_chain(self, audit: Audit | None) -> Chain:
         changes = NothingForeseen(self.database.tree)
@@ -69,14 +69,14 @@ class LearningServer(Server):
         )
         return self._returning
 
-    def _short_ways_to_take(self) -> dict[int, TakeRow]:
-        """Forward a row of frequent writes without a look at their content: the leader checks them."""
+    def _make_fast_paths(self) -> dict[int, TakeBatch]:
+        """Forward a batch of frequent writes without a look at their content: the leader checks them."""
         if self.large.limited:
             return {}
-        return {int(type): partial(self._forward_row, int(type)) for type in FREQUENT}
+        return {int(type): partial(self._forward_batch, int(type)) for type in FREQUENT}
 
     def _owns(self, session: Session) -> bool:
-        """Return whether rows of writes may be taken. A local session may first have to become global."""
+        """Return whether batches of writes may be taken. A local session may first have to become global."""
         return not session.local
 
     def _ways_to_read(self) -> dict[int, Read]:
@@ -87,12 +87,6 @@ class LearningServer(Server):
         return super()._ways_to_take() | {OpCode.sync: partial(self._forward, int(OpCode.sync))}
 
     # -- to the leader -------------------------------------------------------------------------------------------------
-
-    def receive(self, connection: Connection, data: bytes, now: Now) -> None:
-        if self._returning.waits(connection):
-            connection.rest += data
-        else:
-            super().receive(connection, data, now)
 
     def closed(self, connection: Connection) -> None:
         self._returning.forget(connection)
@@ -114,8 +108,8 @@ class LearningServer(Server):
         asked = Asked(connection, connection.session_id, type, connection.ids, self.now)
         self._first.forward(asked, [(xid, data[at:end])])
 
-    def _forward_row(self, type: int, connection: Connection, data: bytes, at: int) -> int:
-        """Forward successive requests of one type. Return the offset of the first other or incomplete one."""
+    def _forward_batch(self, type: int, connection: Connection, data: bytes, at: int) -> int:
+        """Forward a batch of writes of one type. Return the offset of the first other or incomplete one."""
         kind, last, requests = type.to_bytes(4, "big"), len(data), []
         while data[at + 8 : at + 12] == kind:
             length, xid = _frame(data, at)
@@ -135,10 +129,10 @@ class LearningServer(Server):
             self._opening.expire(session, now)
             self.expired_sessions += 1
 
-    def take_records(self) -> list[Any]:
-        """Return the new requests for the leader: the sessions to check, then the clients' requests in order."""
-        asked, self._first.asked = self._first.asked, []
-        return [*self._returning.take_questions(), *asked]
+    def take_batch(self) -> list[REQUEST | REVALIDATE]:
+        """Remove and return what goes to the leader: sessions to check, then forwarded writes and syncs in order."""
+        forwarded, self._first.forwarded = self._first.forwarded, []
+        return [*self._returning.take_questions(), *forwarded]
 
     @property
     def outstanding(self) -> int:
@@ -210,7 +204,7 @@ class ForwardingProcessor:
     def __init__(self, changes: OutstandingChanges, commits: CommitProcessor) -> None:
         self.zxid = 0
         self.changes = changes
-        self.asked: list[REQUEST] = []
+        self.forwarded: list[REQUEST] = []
         self.syncs: deque[tuple[Connection, int, bytes]] = deque()
         self._commits = commits
 
@@ -224,7 +218,7 @@ class ForwardingProcessor:
         """Forward requests: for each its xid, and its body as the client wrote it."""
         connection, session, type, ids, _ = asked
         authinfo = tuple([(id.scheme or "", id.id or "") for id in ids])
-        self.asked += [REQUEST(session, xid, type, data, authinfo) for xid, data in requests]
+        self.forwarded += [REQUEST(session, xid, type, data, authinfo) for xid, data in requests]
         if connection is not None:
             connection.written += len(requests)
         if type == OpCode.sync and connection is not None:
@@ -292,9 +286,11 @@ class ReturningClients(SessionOpening):
         self.unanswered = 0  # questions that the leader has not answered yet
         self._questions: list[REVALIDATE] = []
 
-    def waits(self, connection: Connection) -> bool:
-        """Return whether this client's requests must wait, because its session is not confirmed or not synced yet."""
-        return connection in self.asked or connection in self.syncing
+    def greet(self, connection: Connection, data: bytes, now: Now) -> int:
+        """Take in nothing while the client's session is not confirmed or not synced: its requests must wait."""
+        if connection in self.asked or connection in self.syncing:
+            return 0
+        return super().greet(connection, data, now)
 
     def forget(self, connection: Connection) -> None:
         """Forget a client that has disconnected."""

@@ -8,9 +8,10 @@ from consensus_lab.protocols.zab.messages import REQUEST
 
 @message
 class Requests:
-    """Learner to leader: requests of the learner's clients, as one message in place of many REQUESTs.
+    """Learner to leader: a batch of forwarded writes, as one message in place of many REQUESTs.
 
-    A learner's own server also sends this message to the learner's process, which forwards it to the leader.
+    Syncs travel among them, so that they keep their place. A learner's own server also sends this message to the
+    learner's process, which forwards it to the leader.
     """
 
     requests: tuple[REQUEST, ...]

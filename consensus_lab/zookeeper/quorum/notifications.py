@@ -70,7 +70,7 @@ def decode_greeting(head: bytes, text: bytes) -> Greeting:
     return Greeting(sid, addresses)
 
 
-class Heard(NamedTuple):
+class ReceivedVote(NamedTuple):
     """A notification and the configuration that was sent with it."""
 
     notification: Notification
@@ -94,7 +94,7 @@ def notification_length(head: bytes) -> int:
     return length
 
 
-def decode_notification(body: bytes) -> Heard:
+def decode_notification(body: bytes) -> ReceivedVote:
     """Parse a notification without its length. Raises PeerError."""
     state, leader, zxid, election_epoch = _vote.unpack_from(body)
     if not 0 <= state < len(STATES):
@@ -103,7 +103,7 @@ def decode_notification(body: bytes) -> Heard:
     if len(body) >= _vote.size + _long.size:
         (peer_epoch,) = _long.unpack_from(body, _vote.size)
     vote = NOBODY if leader == LEAST else Vote(peer_epoch, zxid_of(zxid), leader)
-    return Heard(Notification(STATES[state], vote, election_epoch), _config_in(body))
+    return ReceivedVote(Notification(STATES[state], vote, election_epoch), _config_in(body))
 
 
 def _config_in(body: bytes) -> str:

@@ -9,12 +9,11 @@ follower receives the same types of packets from its leader. (Apache: ObserverMa
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from itertools import groupby
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from consensus_lab.kernel import Address, Context, message, upon
+from consensus_lab.kernel import Address, Context, message
 from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
 from consensus_lab.protocols.zab.messages import (
     ACK,
@@ -31,12 +30,12 @@ from consensus_lab.protocols.zab.messages import (
     Closed,
     Connect,
     Connected,
-    State,
     Zxid,
 )
 from consensus_lab.zookeeper.quorum.messages import Requests
-from consensus_lab.zookeeper.quorum.reconfig import ReconfigRunPeer
-from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
 Asker = tuple[Address, int]
 """An observer and the number of its connection, or this server itself and 0."""
@@ -58,76 +57,71 @@ class ObserverTick:
 
 
 @dataclass
-class ObserverMaster(ReconfigRunPeer):
-    """The part of a follower that serves observers. Apache ZooKeeper 3.9, ObserverMaster."""
+class ObserverMaster:
+    """The part of a follower that serves observers. Apache ZooKeeper 3.9, ObserverMaster.
 
-    history: ServerHistory = field(kw_only=True)
-    takes_observers: bool = field(default=False, kw_only=True)
-    observers: dict[Address, LearnerHandler] = field(default_factory=dict, init=False)
-    asked_syncs: deque[Asker] = field(default_factory=deque, init=False)  # who asked for each outstanding sync
-    asked_sessions: deque[Asker] = field(default_factory=deque, init=False)
+    Its methods get the follower as `peer`. A field for it would make a circle, and the simulator could not copy it.
+    """
 
-    @property
-    def client_service(self) -> ClientService:
-        """The part of this server that serves its clients."""
-        return self.history.application.client_service
+    observers: dict[Address, LearnerHandler] = field(default_factory=dict)
+    asked_syncs: deque[Asker] = field(default_factory=deque)  # who asked for each outstanding sync
+    asked_sessions: deque[Asker] = field(default_factory=deque)
+    half_ticks: int = 0
 
-    @upon(OfObserver, when=State.FOLLOWING)
-    def hear_observer(self, heard: OfObserver, ctx: Context) -> None:
+    def hear(self, peer: QuorumPeer, word: Any, ctx: Context) -> None:
         """Handle a packet of an observer, as a leader would."""
-        observer, word = ctx.sender, heard.word
+        observer = ctx.sender
         if isinstance(word, Connect):
-            if self.history.serving:  # before that, nobody knows which transactions here are committed
-                self.accept_observer(observer, word.connection, ctx)
+            if peer.history.serving:  # before that, nobody knows which transactions here are committed
+                self.accept(peer, observer, word.connection, ctx)
         elif isinstance(word, Closed):
             self.observers.pop(observer, None)
         elif (handler := self.observers.get(observer)) is not None:
-            handler.deadline = self.half_ticks + 2 * self.settings.sync_limit
-            self.answer_observer(observer, handler, word, ctx)
+            handler.deadline = self.half_ticks + 2 * peer.settings.sync_limit
+            self.answer(peer, observer, handler, word, ctx)
 
-    def accept_observer(self, observer: Address, connection: int, ctx: Context) -> None:
+    def accept(self, peer: QuorumPeer, observer: Address, connection: int, ctx: Context) -> None:
         """Register an observer that has connected."""
         if not self.observers:
-            self.history.take_news()
-            ctx.set_timer(ObserverTick(), self.settings.tick_time / 2)
-        patience = 2 * (self.settings.init_limit + self.settings.sync_limit)
+            peer.history.take_news()
+            ctx.set_timer(ObserverTick(), peer.settings.tick_time / 2)
+        patience = 2 * (peer.settings.init_limit + peer.settings.sync_limit)
         self.observers[observer] = LearnerHandler(connection, self.half_ticks + patience, participant=False)
         ctx.send(observer, Connected(connection), eager=True)
 
-    def answer_observer(self, observer: Address, handler: LearnerHandler, word: Any, ctx: Context) -> None:
+    def answer(self, peer: QuorumPeer, observer: Address, handler: LearnerHandler, word: Any, ctx: Context) -> None:
         """Answer one packet of an observer."""
         match word:
             case OBSERVERINFO():
-                self.queue(observer, [LEADERINFO(Zxid(self.current_epoch, 0))], ctx)
+                peer.queue(observer, [LEADERINFO(Zxid(peer.current_epoch, 0))], ctx)
             case ACKEPOCH(zxid):
-                self.update_observer(observer, handler, zxid, ctx)
+                self.update(peer, observer, handler, zxid, ctx)
             case ACK():
                 if handler.stage is Stage.SYNCING:
                     handler.stage = Stage.SYNCED
-                    self.queue(observer, [UPTODATE()], ctx)
+                    peer.queue(observer, [UPTODATE()], ctx)
             case PING(_, sessions):
-                self.client_service.touch(sessions)
+                peer.client_service.touch(sessions)
             case Requests():
-                self.pass_on(word.requests, observer, ctx)
+                peer.send_to_leader(word.requests, observer, ctx)
             case REQUEST() | REVALIDATE():
-                self.pass_on((word,), observer, ctx)
+                peer.send_to_leader((word,), observer, ctx)
             case _:
-                self.drop_observer(observer, f"{observer} is no observer", ctx)
+                self.drop(observer, f"{observer} is no observer", ctx)
 
-    def update_observer(self, observer: Address, handler: LearnerHandler, last: Zxid, ctx: Context) -> None:
+    def update(self, peer: QuorumPeer, observer: Address, handler: LearnerHandler, last: Zxid, ctx: Context) -> None:
         """Send an observer the transactions that it lacks. From now on it also receives all new commits.
 
         What the observer has of the present epoch is committed, so it must not be truncated if this follower is behind.
         It is disconnected, and tries again later.
         """
-        if last > self.history.last_processed and last.epoch == self.current_epoch and last.counter:
-            self.drop_observer(observer, f"{observer} is ahead of this follower", ctx)
+        if last > peer.history.last_processed and last.epoch == peer.current_epoch and last.counter:
+            self.drop(observer, f"{observer} is ahead of this follower", ctx)
             return
-        self.queue(observer, [*self.choose_sync(last).queue, NEWLEADER(Zxid(self.current_epoch, 0))], ctx)
+        peer.queue(observer, [*peer.choose_sync(last).queue, NEWLEADER(Zxid(peer.current_epoch, 0))], ctx)
         handler.stage = Stage.SYNCING
 
-    @upon(ObserverTick, when=State.FOLLOWING)
-    def ping_observers(self, tick: ObserverTick, ctx: Context) -> None:
+    def ping(self, peer: QuorumPeer, ctx: Context) -> None:
         """Ping observers twice in each tick, as a leader does, and drop silent ones.
 
         One that is being brought up to date says nothing until it has stored all that it lacked.
@@ -135,61 +129,19 @@ class ObserverMaster(ReconfigRunPeer):
         self.half_ticks += 1
         for observer, handler in sorted(self.observers.items()):
             if handler.deadline < self.half_ticks and handler.stage is not Stage.SYNCING:
-                self.drop_observer(observer, f"{observer} is silent", ctx)
+                self.drop(observer, f"{observer} is silent", ctx)
             elif handler.forwarding:
-                self.queue(observer, [PING(self.history.last_processed)], ctx)
+                peer.queue(observer, [PING(peer.history.last_processed)], ctx)
         if self.observers:
-            ctx.set_timer(ObserverTick(), self.settings.tick_time / 2)
+            ctx.set_timer(ObserverTick(), peer.settings.tick_time / 2)
 
-    def drop_observer(self, observer: Address, reason: str, ctx: Context) -> None:
+    def drop(self, observer: Address, reason: str, ctx: Context) -> None:
         """Close the connection to an observer."""
         ctx.note(reason)
         del self.observers[observer]
         ctx.send(observer, Closed(), eager=True)
 
-    # -- committed transactions for observers --------------------------------------------------------------------------
-
-    def receive(self, message: Any, ctx: Context) -> bool:
-        """Run the rule for a message. Then send new commits to all observers that have been sent the history."""
-        heard = super().receive(message, ctx)
-        if self.observers and (txns := self.history.take_news()):
-            informed = [observer for observer, handler in self.observers.items() if handler.forwarding]
-            for words in self.informs(txns):
-                ctx.broadcast(informed, words, eager=True)
-        elif not self.observers:
-            self.history.news = None
-        return heard
-
-    # -- requests of clients -------------------------------------------------------------------------------------------
-
-    def pass_on(self, wishes: Sequence[REQUEST | REVALIDATE], origin: Address, ctx: Context) -> None:
-        """Send requests to the leader, without waiting for this server's disk: a request promises nothing."""
-        if self.takes_observers:
-            asker = origin, self.connection_of(origin)
-            for word in wishes:
-                if isinstance(word, REVALIDATE):
-                    self.asked_sessions.append(asker)
-                elif word.type == SYNC_TYPE:
-                    self.asked_syncs.append(asker)
-        for words in in_runs(wishes):
-            ctx.send(str(self.leader), words, eager=True)
-
-    def connection_of(self, observer: Address) -> int:
-        """Return the number of an observer's present connection, or 0 if it has none."""
-        handler = self.observers.get(observer)
-        return handler.connection if handler is not None else 0
-
-    def is_for_observer(self, asked: deque[Asker], answer: SYNC | REVALIDATE, ctx: Context) -> bool:
-        """Return whether the leader's answer is for an observer or its clients.
-
-        If so, pass it on, unless the observer has connected again: it would take the answer for that to a later sync.
-        """
-        origin, connection = asked.popleft() if asked else (ctx.me, 0)
-        if connection and self.connection_of(origin) == connection:
-            self.queue(origin, [answer], ctx)
-        return origin != ctx.me
-
-    def hang_up(self, ctx: Context) -> None:
+    def drop_all(self, ctx: Context) -> None:
         """Disconnect all observers, because this server has lost its leader."""
         for observer in self.observers:
             ctx.send(observer, Closed(), eager=True)
@@ -197,13 +149,39 @@ class ObserverMaster(ReconfigRunPeer):
         self.observers, self.half_ticks = {}, 0
         self.asked_syncs.clear()
         self.asked_sessions.clear()
-        super().hang_up(ctx)
 
+    def inform(self, peer: QuorumPeer, ctx: Context) -> None:
+        """Send new commits to all observers that have been sent the history."""
+        if not self.observers:
+            peer.history.news = None
+        elif txns := peer.history.take_news():
+            informed = [observer for observer, handler in self.observers.items() if handler.forwarding]
+            for words in peer.informs(txns):
+                ctx.broadcast(informed, words, eager=True)
 
-def in_runs(words: Iterable[Any]) -> Iterator[Any]:
-    """Group consecutive requests into one message each. Session checks stay separate. The order is kept."""
-    for kind, alike in groupby(words, key=type):
-        if kind is REQUEST:
-            yield Requests(tuple(alike))
-        else:
-            yield from alike
+    # -- whose answer is it? -------------------------------------------------------------------------------------------
+
+    def note_asker(self, origin: Address, words: Iterable[REQUEST | REVALIDATE]) -> None:
+        """Note who waits for the answers to the syncs and session checks among these packets."""
+        asker = origin, self.connection_of(origin)
+        for word in words:
+            if isinstance(word, REVALIDATE):
+                self.asked_sessions.append(asker)
+            elif word.type == SYNC_TYPE:
+                self.asked_syncs.append(asker)
+
+    def connection_of(self, observer: Address) -> int:
+        """Return the number of an observer's present connection, or 0 if it has none."""
+        handler = self.observers.get(observer)
+        return handler.connection if handler is not None else 0
+
+    def takes_answer(self, peer: QuorumPeer, answer: SYNC | REVALIDATE, ctx: Context) -> bool:
+        """Return whether the leader's answer is for an observer or its clients.
+
+        If so, pass it on, unless the observer has connected again: it would take the answer for that to a later sync.
+        """
+        asked = self.asked_syncs if isinstance(answer, SYNC) else self.asked_sessions
+        origin, connection = asked.popleft() if asked else (ctx.me, 0)
+        if connection and self.connection_of(origin) == connection:
+            peer.queue(origin, [answer], ctx)
+        return origin != ctx.me

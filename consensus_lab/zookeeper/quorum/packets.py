@@ -1,7 +1,7 @@
 """Converts the messages of ZAB to and from the bytes that Apache's learners and leaders exchange.
 
 A packet has a type, a zxid, data and a list of ids, but no total length. Consecutive proposals, commits,
-acknowledgements or requests that arrive in one read become one message: a run (`batches`). After SNAP comes
+acknowledgements or requests that arrive in one read become one message: a batch (see `batches`). After SNAP comes
 a whole tree that is not in a packet; `snapshot_stream` reads it. (Apache: QuorumPacket, Leader.java,
 LearnerHandler.java.)
 """
@@ -175,7 +175,7 @@ class PacketReader:
                     single, span = NUMBERS[type]
                     yield single(zxid_of(zxid)) if count == 1 else span(zxid_of(zxid), zxid_of(zxid + count - 1))
                 elif type in PARTS:
-                    parts, at = self._run(data, at, type, zxid)
+                    parts, at = self._batch(data, at, type, zxid)
                     if not parts:
                         break
                     if len(parts) == 1 and type == PROPOSAL and data.startswith(_bare.pack(COMMIT, zxid, -1, -1), at):
@@ -194,7 +194,7 @@ class PacketReader:
         finally:
             self.rest = data[at:]
 
-    def _run(self, data: bytes, at: int, type: int, zxid: int) -> tuple[list[Any], int]:
+    def _batch(self, data: bytes, at: int, type: int, zxid: int) -> tuple[list[Any], int]:
         """Parse consecutive packets of one type. Return their contents, and the offset behind them.
 
         Except for requests, each must have the next zxid of the same epoch.
@@ -320,7 +320,7 @@ PARTS: dict[int, Callable[[int, bytes, int, int, bytes], Any]] = {
     PROPOSAL: _read_txn,
     INFORM: _read_txn,
 }
-"""The function that parses each type of packet with data that can be part of a run."""
+"""The function that parses each type of packet with data that can be part of a batch."""
 
 MESSAGES: dict[int, tuple[Callable[[Any], Any], Callable[[tuple[Any, ...]], Any]]] = {
     REQUEST: (lambda request: request, Requests),
@@ -333,11 +333,11 @@ NUMBERS: dict[int, tuple[Callable[[Zxid], Any], Callable[[Zxid, Zxid], Any]]] = 
     ACK: (m.ACK, Acks),
     COMMIT: (m.COMMIT, Commits),
 }
-"""The same for packets that consist only of a zxid. A run of them is made from the first zxid and the last one."""
+"""The same for packets that consist only of a zxid. A batch of them is made from the first zxid and the last one."""
 
 
 def words_of(type: int, zxid: int, data: bytes) -> Iterator[Any]:
-    """Yield the message of a packet that is never part of a run. For NEWLEADER, yield its configuration first.
+    """Yield the message of a packet that is never part of a batch. For NEWLEADER, yield its configuration first.
 
     Raises PeerError.
     """

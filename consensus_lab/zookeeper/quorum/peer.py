@@ -1,17 +1,18 @@
 """The process of a ZooKeeper server in an ensemble: the `Peer` of `protocols.zab`, serving real clients.
 
-The rules for election, synchronisation and broadcast come from `protocols.zab`. This module adds only the messages that
-learners need to serve clients: requests, syncs, and sessions that move. They go to a ZooKeeper server, where the
-lessons have a simple application.
+The rules for election, synchronisation and broadcast come from `protocols.zab`, and those for several transactions at
+once from `batches`. This module adds only the messages that learners need to serve clients: forwarded writes, syncs,
+and sessions that move. They go to a ZooKeeper server, where the lessons have a simple application.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any
 
-from consensus_lab.kernel import Context, upon
+from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.protocols.zab.learner import LEARNING
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import (
@@ -28,19 +29,30 @@ from consensus_lab.protocols.zab.messages import (
 )
 from consensus_lab.zookeeper.quorum.messages import NoQuorum, Refused, Requests, StillComing
 from consensus_lab.zookeeper.quorum.notifications import zxid_of
-from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster
+from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
+from consensus_lab.zookeeper.quorum.reconfig import ReconfigBatchPeer
+from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
 
 
 @dataclass
-class QuorumPeer(ObserverMaster):
+class QuorumPeer(ReconfigBatchPeer):
     """Apache ZooKeeper 3.9, QuorumPeer, and the parts of LearnerHandler and Follower that serve clients."""
 
+    history: ServerHistory = field(kw_only=True)
+    takes_observers: bool = field(default=False, kw_only=True)  # whether observers may follow this server
+    observer_master: ObserverMaster = field(default_factory=ObserverMaster, init=False)
     read_only_after: float = field(default=0, kw_only=True)  # seconds without a leader until clients may read; 0: never
     is_searching: bool = field(default=False, init=False)  # whether this server looks for a leader
 
-    def receive(self, message: Any, ctx: Context) -> bool:
-        """Run the rule for a message. Then start or stop serving clients, depending on this server's role."""
-        heard = super().receive(message, ctx)
+    @property
+    def client_service(self) -> ClientService:
+        """The part of this server that serves its clients."""
+        return self.history.application.client_service
+
+    def after_rule(self, ctx: Context) -> None:
+        """Pass new commits on to observers. Then start or stop serving clients, depending on this server's role."""
+        super().after_rule(ctx)
+        self.observer_master.inform(self, ctx)
         serves = self.zab_state is ZabState.BROADCAST and self.state is not State.LOOKING
         if serves and not self.history.serving:
             self.history.serve(leading=self.state is State.LEADING, observing=self.state is State.OBSERVING)
@@ -48,7 +60,6 @@ class QuorumPeer(ObserverMaster):
             self.history.stop_serving()
         if self.read_only_after:
             self.watch_for_quorum(ctx)
-        return heard
 
     # -- without a quorum ----------------------------------------------------------------------------------------------
 
@@ -93,27 +104,33 @@ class QuorumPeer(ObserverMaster):
 
     @upon(REQUEST, when=State.LEADING)
     def take_request(self, request: REQUEST, ctx: Context) -> None:
-        """Handle one request of a learner's client."""
-        self.take_requests(Requests((request,)), ctx)
+        """Handle one forwarded write or sync."""
+        self.take_forwarded((request,), ctx)
 
     @upon(Requests, when=State.LEADING)
     def take_requests(self, requests: Requests, ctx: Context) -> None:
-        """Handle requests of a learner's clients.
+        """Handle a batch of forwarded writes and syncs."""
+        if self.in_batches:
+            self.take_forwarded(requests.requests, ctx)
+        else:
+            self.one_by_one(requests.requests, ctx)
 
-        Writes go to Prep, which numbers them and returns them as a run. A sync waits for all writes that Prep has
-        numbered by now.
+    def take_forwarded(self, requests: Iterable[REQUEST], ctx: Context) -> None:
+        """Give forwarded writes to Prep, which numbers them. They come back to this process in `Prepared`.
+
+        A sync waits for all writes that Prep has numbered by now.
         """
         if ctx.sender not in self.handlers:
             return  # it was sent on a connection that is closed now
         self.hear_of(ctx)
         if not self.history.serving:
             return
-        for is_sync, asked in groupby(requests.requests, key=lambda request: request.type == SYNC_TYPE):
+        for is_sync, alike in groupby(requests, key=lambda request: request.type == SYNC_TYPE):
             if is_sync:
-                for request in asked:
+                for request in alike:
                     self.take_sync(ctx.sender, SyncRequest(request.session, request.cxid), ctx)
             else:
-                self.client_service.take_requests(ctx.sender, list(asked))
+                self.client_service.take_forwarded_writes(ctx.sender, list(alike))
 
     def take_sync(self, learner: str, request: SyncRequest, ctx: Context) -> None:
         """Answer a sync once every write that has a number by now is committed, whether it is proposed yet or not."""
@@ -147,19 +164,31 @@ class QuorumPeer(ObserverMaster):
 
     @upon(Requests, when=LEARNING)
     def forward(self, requests: Requests, ctx: Context) -> None:
-        """Forward requests of this server's clients to the leader."""
-        self.pass_on(requests.requests, ctx.me, ctx)
+        """Forward a batch of writes of this server's clients to the leader."""
+        self.send_to_leader(requests.requests, ctx.me, ctx)
+
+    def send_to_leader(self, words: Sequence[REQUEST | REVALIDATE], origin: Address, ctx: Context) -> None:
+        """Send forwarded writes and session checks in their order, with neighbouring writes as one batch.
+
+        They do not wait for this server's disk, because a request promises nothing.
+        """
+        if self.takes_observers:
+            self.observer_master.note_asker(origin, words)
+        for kind, alike in groupby(words, key=type):
+            neighbours: tuple[Any, ...] = tuple(alike)
+            for word in [Requests(neighbours)] if kind is REQUEST else neighbours:
+                ctx.send(str(self.leader), word, eager=True)
 
     @upon(SYNC, when=LEARNING)
     def finish_sync(self, sync: SYNC, ctx: Context) -> None:
         """Answer the oldest sync: everything that was committed when the client asked has arrived by now."""
-        if self.history.serving and not self.is_for_observer(self.asked_syncs, sync, ctx):
+        if self.history.serving and not self.observer_master.takes_answer(self, sync, ctx):
             self.client_service.synced()
 
     @upon(REVALIDATE, when=LEARNING)
     def answer_client(self, answer: REVALIDATE, ctx: Context) -> None:
         """Tell a client that moved here whether the leader knows its session."""
-        if self.history.serving and not self.is_for_observer(self.asked_sessions, answer, ctx):
+        if self.history.serving and not self.observer_master.takes_answer(self, answer, ctx):
             self.client_service.revalidated(answer.session, bool(answer.valid))
 
     @upon(PING, when=LEARNING)
@@ -174,3 +203,20 @@ class QuorumPeer(ObserverMaster):
         """Restart the timeout for the leader while a large snapshot, or a long history, arrives."""
         if self.connected:
             self.await_leader(self.settings.init_limit, ctx)
+
+    # -- a follower that has observers ---------------------------------------------------------------------------------
+
+    @upon(OfObserver, when=State.FOLLOWING)
+    def hear_observer(self, heard: OfObserver, ctx: Context) -> None:
+        """Handle a packet of an observer that follows this server."""
+        self.observer_master.hear(self, heard.word, ctx)
+
+    @upon(ObserverTick, when=State.FOLLOWING)
+    def ping_observers(self, tick: ObserverTick, ctx: Context) -> None:
+        """Ping the observers that follow this server."""
+        self.observer_master.ping(self, ctx)
+
+    def hang_up(self, ctx: Context) -> None:
+        """Also disconnect the observers."""
+        self.observer_master.drop_all(ctx)
+        super().hang_up(ctx)

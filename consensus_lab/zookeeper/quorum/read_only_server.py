@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.processors.hot_writes import TakeRow
+from consensus_lab.zookeeper.core.processors.hot_writes import TakeBatch
 from consensus_lab.zookeeper.core.server import Decode
 from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
 from consensus_lab.zookeeper.core.settings import Now, Settings
@@ -33,7 +33,7 @@ class ReadOnlyServer(LearningServer):
         )
         return self._returning
 
-    def _short_ways_to_take(self) -> dict[int, TakeRow]:
+    def _make_fast_paths(self) -> dict[int, TakeBatch]:
         return {}
 
     def _write(

@@ -1,4 +1,4 @@
-"""Reconfiguration of a ZooKeeper ensemble: validates requests, and commits each new configuration apart from runs.
+"""Reconfiguration of a ZooKeeper ensemble: validates requests, and commits each new configuration by itself.
 
 The text of the new configuration is in a transaction that writes it to the node /zookeeper/config. (Apache:
 PrepRequestProcessor.java, OpCode.reconfig.)
@@ -17,7 +17,7 @@ from consensus_lab.protocols.zab.messages import ZERO, State, Txn, Zxid
 from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
 from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.quorum.batches import Informs, Missed, Prepared, Proposals, RunPeer
+from consensus_lab.zookeeper.quorum.batches import BatchPeer, Informs, Missed, Prepared, Proposals
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership, read_text
 from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.txn_check import TYPE
@@ -111,12 +111,14 @@ def configuration_of(record: bytes) -> Membership:
     return read_text((decode_txn(record)[1].data or b"").decode("utf-8", "replace"))
 
 
-# -- configurations among runs -----------------------------------------------------------------------------------------
+# -- configurations among batches --------------------------------------------------------------------------------------
 
 
 @dataclass
-class ReconfigRunPeer(ReconfigPeer, RunPeer):
-    """A server that handles runs, and commits each configuration separately."""
+class ReconfigBatchPeer(ReconfigPeer, BatchPeer):
+    """A server that handles batches, and commits each configuration separately."""
+
+    ON_CONNECTION = ReconfigPeer.ON_CONNECTION | BatchPeer.ON_CONNECTION
 
     def configuration_in(self, txn: Txn) -> Membership | None:
         if self.configuration is None or txn.body[TYPE] != RECONFIG:
@@ -130,9 +132,9 @@ class ReconfigRunPeer(ReconfigPeer, RunPeer):
                 if txn.body[TYPE] == RECONFIG:
                     self.see(self.configuration_in(txn), ctx)
 
-    def propose_run(self, prepared: Prepared, ctx: Context) -> None:
+    def propose_batch(self, prepared: Prepared, ctx: Context) -> None:
         self.see_any(prepared.txns, ctx)
-        super().propose_run(prepared, ctx)
+        super().propose_batch(prepared, ctx)
 
     def follow_proposals(self, proposals: Proposals, ctx: Context) -> None:
         self.see_any(proposals.txns, ctx)
@@ -144,7 +146,7 @@ class ReconfigRunPeer(ReconfigPeer, RunPeer):
         super().catch_up_with(missed, ctx)
 
     def informs(self, txns: Sequence[Txn]) -> Iterator[Informs | INFORMANDACTIVATE]:
-        """Yield the messages for this follower's observers: each configuration separately, the rest in runs."""
+        """Yield the messages for this follower's observers: each configuration separately, the rest in batches."""
         for changes, alike in groupby(txns, key=lambda txn: self.configuration_in(txn) is not None):
             if changes:
                 yield from (INFORMANDACTIVATE(txn, int(str(self.leader)[1:])) for txn in alike)
@@ -152,7 +154,7 @@ class ReconfigRunPeer(ReconfigPeer, RunPeer):
                 yield Informs(tuple(alike))
 
     def commit_to(self, last: Zxid, ctx: Context) -> None:
-        """Commit a run up to `last`. If it contains a new configuration, stop there and commit that separately."""
+        """Commit a batch up to `last`. If it contains a new configuration, stop there and commit that separately."""
         following, change = self.history.next_pending, zxid_of(self.proposed.version) if self.proposed else None
         if change is None or following is None or not following.zxid <= change <= last:
             super().commit_to(last, ctx)
@@ -166,7 +168,7 @@ class ReconfigRunPeer(ReconfigPeer, RunPeer):
             super().commit_acked(ctx)
 
     def commit_more(self, ctx: Context) -> None:
-        if self.may_run():
+        if self.takes_batches():
             self.commit_acked(ctx)
         else:
             super().commit_more(ctx)

@@ -48,8 +48,8 @@ class ClientService(Protocol):
         """On a leader: the last zxid given to a write. The write may not be proposed yet."""
         ...
 
-    def take_requests(self, learner: Address, requests: Sequence[REQUEST]) -> None:
-        """On a leader: process requests of a learner's clients."""
+    def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST]) -> None:
+        """On a leader: check and number the writes that a learner has forwarded."""
         ...
 
     def synced(self) -> None:
@@ -85,7 +85,7 @@ class Replica:
         self.client_service = client_service
 
     def lead(self) -> None:
-        """Do nothing: `QuorumPeer.receive` starts the service after the rule that ended the election."""
+        """Do nothing: `QuorumPeer.after_rule` starts the service after the rule that ended the election."""
 
     def prepare(self, session: int, operation: Any) -> Any:
         """Return the operation as it is: Prep has already made a transaction of it."""

@@ -63,7 +63,7 @@ class Client(asyncio.Protocol):
             data = self._first + data
             if not self._opens(data):
                 return
-        self._service.received(self.connection, data)
+        self._service.take_client_bytes(self.connection, data)
 
     def eof_received(self) -> None:
         self._service.dropped()

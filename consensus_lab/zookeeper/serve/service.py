@@ -10,7 +10,7 @@ import asyncio
 import gc
 import time
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from consensus_lab.zookeeper.core.acl import X509Provider
 from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Latency
@@ -43,14 +43,18 @@ def now() -> Now:
 
 
 class Service:
-    """Serves the clients of all ports. `submit` writes records to disk; call `durable` when they are there."""
+    """Serves the clients of all ports.
+
+    `submit` gets each batch of writes. A standalone server logs it, a leader proposes it, and a learner forwards it.
+    Call `durable` when its records are safe, or `answered` when its forwarded writes have come back.
+    """
 
     def __init__(
         self,
         make_core: Callable[[Callable[[ConnectRequest], bool]], Server],
         settings: Settings,
         metrics: Metrics,
-        submit: Callable[[list[bytes]], None],
+        submit: Callable[[list[Any]], None],
         users: Mapping[str, str] | None,
     ) -> None:
         self.core = make_core(self.admits)
@@ -73,7 +77,7 @@ class Service:
         self._submit = submit
         self._users = users
         self._sessionless: dict[Client, float] = {}
-        self._gathered: list[bytes] = []  # records for the next batch of the log
+        self._gathered: list[Any] = []  # the next batch: log records, or on a learner forwarded writes
         self._heard: list[Connection] = []  # connections that sent data in this turn
         self._busy: dict[Client, None] = {}  # paused because too many requests are in process
         self._loop = asyncio.get_running_loop()
@@ -93,7 +97,7 @@ class Service:
         """Accept no more requests. Those accepted before are still written to disk, and answered afterwards."""
         self.running = self.serving = False
         self._end_turn()
-        self._log()
+        self._submit_batch()
         if self._ticking is not None:
             self._ticking.cancel()
 
@@ -193,7 +197,7 @@ class Service:
 
     # -- a turn of the loop ----------------------------------------------------------------------------------------
 
-    def received(self, connection: Connection, data: bytes) -> None:
+    def take_client_bytes(self, connection: Connection, data: bytes) -> None:
         """Take in a part of a client's stream. The replies are sent at the end of this turn."""
         if not self.serving:
             return
@@ -227,29 +231,29 @@ class Service:
             self.clients[connection].release(STALLED)
 
     def end_turn_soon(self) -> None:
-        """Write the log and send the replies as soon as all data that has arrived is taken in."""
+        """Submit the writes and send the replies as soon as all data that has arrived is taken in."""
         if self._turn is None:
             self._turn = self._loop.call_soon(self._end_turn)
 
     def _end_turn(self) -> None:
         self._turn = None
-        records = self.core.take_records()
-        self._gathered += records
-        self.outstanding += len(records)
-        if records and len(self._gathered) < ENOUGH:
+        batch = self.core.take_batch()
+        self._gathered += batch
+        self.outstanding += len(batch)
+        if batch and len(self._gathered) < ENOUGH:
             self.end_turn_soon()  # more writes may follow soon: let them share the fsync
         else:
-            self._log()
+            self._submit_batch()
         self._deliver()
         if self.outstanding > self._settings.outstanding_limit:
             self._hold_the_busy()
         self._heard.clear()
 
-    def _log(self) -> None:
-        """Submit the collected records to the disk."""
+    def _submit_batch(self) -> None:
+        """Submit the gathered writes."""
         if self._gathered:
-            records, self._gathered = self._gathered, []
-            self._submit(records)
+            batch, self._gathered = self._gathered, []
+            self._submit(batch)
 
     def _deliver(self) -> None:
         """Send the waiting replies and events to all clients."""

@@ -100,8 +100,8 @@ class SimulatedClientService:
     def last_zxid(self) -> int:
         return self.leading.last_zxid
 
-    def take_requests(self, learner: Address, requests: Sequence[REQUEST]) -> None:
-        self.leading.take_requests(learner, requests, self.now)
+    def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST]) -> None:
+        self.leading.take_forwarded_writes(learner, writes, self.now)
 
     def synced(self) -> None:
         self.learning.synced(self.now)
@@ -148,6 +148,7 @@ class WholeServer(QuorumPeer):
         return self.client_service
 
     def receive(self, message: Any, ctx: Context) -> bool:
+        """Handle a message as one turn of a real server's event loop, at the simulator's time."""
         clients = self.clients
         clients.now = Now(START + int(ctx.now * 1000), int(ctx.now * 1000))
         if self.configuration is not None and isinstance(clients.server, LeadingServer):
@@ -176,10 +177,10 @@ class WholeServer(QuorumPeer):
     def end_turn(self, ctx: Context) -> None:
         """Propose or forward the new writes, and send the answers."""
         clients, server = self.clients, self.clients.server
-        if isinstance(server, LeadingServer) and (records := server.take_records()):
-            self.propose_run(Prepared(tuple(map(txn_of, records))), ctx)
-        elif isinstance(server, LearningServer) and (requests := server.take_records()):
-            self.forward(Requests(tuple(requests)), ctx)
+        if isinstance(server, LeadingServer) and (records := server.take_batch()):
+            self.propose_batch(Prepared(tuple(map(txn_of, records))), ctx)
+        elif isinstance(server, LearningServer) and (forwarded := server.take_batch()):
+            self.forward(Requests(tuple(forwarded)), ctx)
         for number, connection in list(clients.connections.items()):
             if connection.out or connection.closing:
                 ctx.send(CLIENT, Hears(number, b"".join(connection.out), connection.closing), eager=True)

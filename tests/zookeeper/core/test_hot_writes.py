@@ -87,7 +87,7 @@ class Twin:
     def __init__(self, settings: Settings, *, hot: bool) -> None:
         self.service = Service(settings, database(settings))
         if not hot:
-            self.service.server._rows = {}
+            self.service.server._fast_paths = {}
         self.clients: list[Client] = [self.service.client(), self.service.client()]
         self.service.slow = True
 

@@ -1,4 +1,4 @@
-"""A run of transactions does what its parts do one by one, at every role and however it is cut."""
+"""A batch of transactions does what its parts do one by one, at every role and however it is cut."""
 
 from collections import defaultdict
 from dataclasses import replace
@@ -35,34 +35,22 @@ from consensus_lab.sim.conditions import CALM, STORMY
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.zookeeper.quorum.batches import (
     Acks,
+    BatchPeer,
     Commits,
     Informs,
     Missed,
     Prepared,
     Proposals,
-    RunPeer,
     numbers,
-    with_runs,
+    with_missed,
 )
 from tests.protocols.zab.running import assert_memory_is_disk, checked, leader_of, mended, settle, take
 
 
-class OneByOne(RunPeer):
-    """The same server, which takes every run apart."""
+class OneByOne(BatchPeer):
+    """The same server, which takes every batch apart."""
 
-    in_runs = False
-
-
-class Committing(RunPeer):
-    """Somebody's own rule, which no run may pass by."""
-
-    def may_commit(self, zxid: Zxid) -> bool:
-        return super().may_commit(zxid)
-
-
-def test_a_rule_of_ones_own_is_called_for_every_transaction():
-    assert RunPeer.in_runs
-    assert not Committing.in_runs
+    in_batches = False
 
 
 class Made(Counter):
@@ -74,8 +62,8 @@ class Made(Counter):
 
 @cache
 def settled(observers: tuple[str, ...] = ()) -> World:
-    """Four servers that serve, each of which handles runs."""
-    return settle(World.of(cast(4, peer=RunPeer, observers=observers, ticking=False)))
+    """Four servers that serve, each of which handles batches."""
+    return settle(World.of(cast(4, peer=BatchPeer, observers=observers, ticking=False)))
 
 
 def txns_after(last: Zxid, count: int) -> tuple[Txn, ...]:
@@ -84,12 +72,12 @@ def txns_after(last: Zxid, count: int) -> tuple[Txn, ...]:
 
 
 PARTS = {
-    Proposals: lambda run: [PROPOSAL(txn) for txn in run.txns],
-    Informs: lambda run: [INFORM(txn) for txn in run.txns],
-    Acks: lambda run: [ACK(zxid) for zxid in numbers(run.first, run.last)],
-    Commits: lambda run: [COMMIT(zxid) for zxid in numbers(run.first, run.last)],
-    LoggedRun: lambda run: [Logged(txn) for txn in run.txns],
-    Missed: lambda run: [packet for txn in run.txns for packet in (PROPOSAL(txn), COMMIT(txn.zxid))],
+    Proposals: lambda batch: [PROPOSAL(txn) for txn in batch.txns],
+    Informs: lambda batch: [INFORM(txn) for txn in batch.txns],
+    Acks: lambda batch: [ACK(zxid) for zxid in numbers(batch.first, batch.last)],
+    Commits: lambda batch: [COMMIT(zxid) for zxid in numbers(batch.first, batch.last)],
+    LoggedRun: lambda batch: [Logged(txn) for txn in batch.txns],
+    Missed: lambda batch: [packet for txn in batch.txns for packet in (PROPOSAL(txn), COMMIT(txn.zxid))],
 }
 
 
@@ -109,13 +97,13 @@ def taken_apart(effects: list[Effect]) -> dict[str, list[object]]:
 
 
 class Twins:
-    """One server that handles runs, and its twin that takes them apart."""
+    """One server that handles batches, and its twin that takes them apart."""
 
     def __init__(self, world: World, address: str):
         peer = peers(world)[address]
         self.address = address
         self.both = []
-        for kind in (RunPeer, OneByOne):
+        for kind in (BatchPeer, OneByOne):
             twin = peer.clone()
             twin.__class__, twin.history.application = kind, Made(twin.history.application.value)
             self.both.append(twin)
@@ -128,10 +116,10 @@ class Twins:
             twin.receive(message, ctx)
             heard.append(taken_apart(ctx.effects))
         assert heard[0] == heard[1]
-        run, parts = (twin.facts() for twin in self.both)
+        batch, parts = (twin.facts() for twin in self.both)
         for name in ("acked", "outstanding"):  # each has its own way to count acknowledgements
-            del run[name], parts[name]
-        assert run == parts
+            del batch[name], parts[name]
+        assert batch == parts
 
 
 CUTS = st.lists(st.integers(1, 5), min_size=1, max_size=6)
@@ -140,7 +128,7 @@ CUTS = st.lists(st.integers(1, 5), min_size=1, max_size=6)
 @settings(max_examples=100)
 @given(CUTS, CUTS, st.randoms(use_true_random=False), st.booleans())
 def test_a_leader(proposed, acknowledged, random, observed):
-    """Proposals in runs of any lengths; from each disk, acknowledgements in runs of other lengths, in any order."""
+    """Proposals in batches of any lengths; from each disk, acknowledgements in other batches, in any order."""
     world = settled(("n1",) if observed else ())
     twins = Twins(world, leader_of(world))
     last = first = twins.both[0].last_proposed
@@ -159,7 +147,7 @@ def test_a_leader(proposed, acknowledged, random, observed):
     assert twins.both[0].last_committed == last
 
 
-def test_a_run_in_which_the_counter_runs_over_is_not_proposed():
+def test_a_batch_in_which_the_counter_runs_over_is_not_proposed():
     """Its last transactions have the next epoch, which another leader may begin (ZOOKEEPER-1277)."""
     world = settled()
     leader = peers(world)[str(leader_of(world))].clone()
@@ -215,7 +203,7 @@ def test_an_observer():
 def test_what_a_learner_lacks_is_gathered_in_order(told) -> None:
     txns = {txn.zxid.counter: txn for txn in txns_after(Zxid(1, 0), 3)}
     packets = [PROPOSAL(txns[each]) if kind is PROPOSAL else kind(Zxid(1, each)) for kind, each in told]
-    parts = [part for packet in with_runs(packets) for part in PARTS.get(type(packet), lambda one: [one])(packet)]
+    parts = [part for packet in with_missed(packets) for part in PARTS.get(type(packet), lambda one: [one])(packet)]
     assert parts == packets
 
 
@@ -260,22 +248,22 @@ def test_a_learner_that_is_told_anything(observers: tuple[str, ...], has_snapsho
 @cache
 def being_synchronised(observers: tuple[str, ...]) -> World:
     """Server n1 has the transaction 1.1, and has just connected to its leader."""
-    world = World.of(cast(4, peer=RunPeer, observers=observers, ticking=False, logs=("1.1", "1.3", "1.3", "1.3")))
+    world = World.of(cast(4, peer=BatchPeer, observers=observers, ticking=False, logs=("1.1", "1.3", "1.3", "1.3")))
     for step in steps_of(world, Seeded(1, CALM), until=lambda world: peers(world)["n1"].connected):
         world = step.world
     return world
 
 
 def ensemble(observers: tuple[str, ...]) -> Cast:
-    return cast(4, peer=RunPeer, observers=observers, logs=("1.3", "1.3", "1.1", ""), window=2)
+    return cast(4, peer=BatchPeer, observers=observers, logs=("1.3", "1.3", "1.1", ""), window=2)
 
 
 @pytest.mark.long
 @settings(max_examples=25)
 @given(st.integers(0, 2**32), st.sampled_from([(), ("n1",)]), st.lists(st.integers(1, 6), min_size=1, max_size=6))
-def test_in_storms_the_invariants_hold_for_runs(seed: int, observers, runs):
+def test_in_storms_the_invariants_hold_for_batches(seed: int, observers, batches):
     world = settle(World.of(ensemble(observers)), seed)
-    for turn, count in enumerate(runs):
+    for turn, count in enumerate(batches):
         leader = leader_of(world)
         if leader is not None:
             last = peers(world)[leader].last_proposed

@@ -34,8 +34,8 @@ class Following(Service):
         self.leader = LeadingServer(Database(DataTree()), self.settings, self.now, 0, lambda request: True)
 
     def write(self) -> None:
-        if requests := self.server.take_records():
-            self.leader.take_requests("n2", requests, self.now)
+        if forwarded := self.server.take_batch():
+            self.leader.take_forwarded_writes("n2", forwarded, self.now)
         records = self.leader.take_records()
         self.log += records
         self._written += len(records)

@@ -31,7 +31,7 @@ def follower(**settings: bool) -> tuple[LearningServer, Connection]:
 def asked(server: LearningServer, connection: Connection, type: OpCode, record: object) -> list[REQUEST]:
     """What the leader is asked when a client says this."""
     server.receive(connection, framed(encode(RequestHeader(1, type)) + encode(record)), NOW)
-    return server.take_records()
+    return server.take_batch()
 
 
 def test_a_sync_is_for_the_leader() -> None:
@@ -52,7 +52,7 @@ def test_a_local_session_becomes_global_with_its_first_ephemeral_node() -> None:
     assert types == [OpCode.create_session, OpCode.create]
     assert [request.type for request in create(server, connection, CreateMode.EPHEMERAL)] == [OpCode.create]
     server.tick(Now(NOW.wall + 60_000, NOW.elapsed + 60_000))
-    assert not server.take_records(), "from now on the leader says when it expires"
+    assert not server.take_batch(), "from now on the leader says when it expires"
 
 
 def test_a_local_session_that_may_not_become_global_gets_no_ephemeral_node() -> None:
@@ -67,4 +67,4 @@ def test_a_client_takes_up_its_local_session_again_and_nobody_else_is_asked() ->
     id = connection.session_id
     server.receive(again, framed(encode(ConnectRequest(0, 0, 10_000, id, password(id), False))), NOW)
     assert again.session_id == id
-    assert not server.take_records()
+    assert not server.take_batch()

@@ -64,13 +64,13 @@ WORDS = st.one_of(
     st.builds(m.REVALIDATE, LONGS, INTS),
     st.builds(m.REVALIDATE, LONGS, st.just(0), st.booleans()),
     st.builds(m.PING, ZXIDS, st.lists(st.tuples(LONGS, INTS), max_size=3).map(tuple)),
-    txns().map(lambda run: m.PROPOSAL(run[0]) if len(run) == 1 else Proposals(run)),
+    txns().map(lambda batch: m.PROPOSAL(batch[0]) if len(batch) == 1 else Proposals(batch)),
     txns().map(Missed),
-    txns().map(lambda run: m.INFORM(run[0]) if len(run) == 1 else Informs(run)),
+    txns().map(lambda batch: m.INFORM(batch[0]) if len(batch) == 1 else Informs(batch)),
     ZXIDS.map(m.ACK),
     ZXIDS.map(m.COMMIT),
     st.builds(COMMITANDACTIVATE, ZXIDS, LONGS),
-    st.builds(INFORMANDACTIVATE, txns().map(lambda run: run[0]), LONGS),
+    st.builds(INFORMANDACTIVATE, txns().map(lambda batch: batch[0]), LONGS),
     SPANS.map(lambda span: Acks(*span)),
     SPANS.map(lambda span: Commits(*span)),
     REQUESTS,
@@ -80,7 +80,7 @@ WORDS = st.one_of(
 
 @given(st.lists(WORDS, max_size=8), st.data())
 def test_what_is_written_is_read_however_it_is_cut(words, data):
-    """A SYNC between two messages keeps neighbours apart, which else would come as one run."""
+    """A SYNC between two messages keeps neighbours apart, which else would come as one batch."""
     stream = b"".join(encode_packet(word) + encode_packet(m.SYNC()) for word in words)
     reader, read, at = PacketReader(1 << 20), [], 0
     while at < len(stream):
@@ -92,7 +92,7 @@ def test_what_is_written_is_read_however_it_is_cut(words, data):
 
 
 def taken_apart(words) -> bytes:
-    """Packet by packet: a run that was cut comes in two."""
+    """Packet by packet: a batch that was cut comes in two."""
     return b"".join(map(encode_packet, words))
 
 

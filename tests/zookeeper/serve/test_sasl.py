@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
-from consensus_lab.zookeeper.serve.security.jaas import MODULE, parse_jaas, read_users
+from consensus_lab.zookeeper.serve.security.jaas import MODULE, parse_sections, read_users, users_in
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, SaslError, directives, response
 
 JAAS = """
@@ -81,7 +81,8 @@ def test_a_proof_that_is_not_ascii_is_refused() -> None:
 
 
 def test_a_jaas_file_names_users_by_section() -> None:
-    assert parse_jaas(JAAS, "jaas.conf") == {"Server": USERS, "Client": {}}
+    sections = parse_sections(JAAS, "jaas.conf")
+    assert {title: users_in(section.options) for title, section in sections.items()} == {"Server": USERS, "Client": {}}
 
 
 @pytest.mark.parametrize(
@@ -96,7 +97,7 @@ def test_a_jaas_file_names_users_by_section() -> None:
 )
 def test_a_syntax_error_is_reported(text: str, sentence: str) -> None:
     with pytest.raises(StoreError) as told:
-        parse_jaas(text, "jaas.conf")
+        parse_sections(text, "jaas.conf")
     assert sentence in str(told.value)
 
 

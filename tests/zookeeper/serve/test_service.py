@@ -64,7 +64,7 @@ async def batches(turns: int) -> list[int]:
     service = begun(submitted)
     connection = service.connected(cast(Client, Silent()), "127.0.0.1", None)
     for data in [GREETING, *(create(f"/{number}") for number in range(turns))]:
-        service.received(connection, data)
+        service.take_client_bytes(connection, data)
         await asyncio.sleep(0)
     await asyncio.sleep(0)
     return submitted
@@ -83,7 +83,7 @@ def test_received_writes_are_synced_when_no_more_arrive() -> None:
     async def story() -> list[int]:
         submitted: list[int] = []
         service = begun(submitted)
-        service.received(service.connected(cast(Client, Silent()), "127.0.0.1", None), GREETING)
+        service.take_client_bytes(service.connected(cast(Client, Silent()), "127.0.0.1", None), GREETING)
         service.stop()
         return submitted
 
@@ -97,7 +97,7 @@ def test_requests_that_wait_when_the_service_ends_are_forgotten() -> None:
         service = begun([], request_throttle_most=1, request_throttle_drop_stale=False)
         client = cast(Client, Silent())
         client.connection = service.connected(client, "127.0.0.1", None)
-        service.received(client.connection, GREETING)
+        service.take_client_bytes(client.connection, GREETING)
         assert service._throttle is not None
         service._throttle.hold(client.connection, create("/a"), 0)
         service.abandon()
@@ -124,12 +124,12 @@ def test_a_pause_of_the_server_ends_no_session(monkeypatch: pytest.MonkeyPatch) 
         service = begun([])
         service.start()
         connection = service.connected(cast(Client, Silent()), "127.0.0.1", None)
-        service.received(connection, GREETING)
+        service.take_client_bytes(connection, GREETING)
         sessions = service.core.sessions.sessions
         assert len(sessions) == 1
         time = 60_000
         service._tick()
-        service.received(connection, framed(encode(RequestHeader(-2, OpCode.ping))))
+        service.take_client_bytes(connection, framed(encode(RequestHeader(-2, OpCode.ping))))
         pass_until(service, 80_000)
         assert not next(iter(sessions.values())).closing
         time = 120_000

@@ -54,6 +54,8 @@ from consensus_lab.protocols.zab.reconfiguration.configuration import (
 class ReconfigPeer(Peer):
     """A server whose ensemble can change. Apache ZooKeeper 3.9, QuorumPeer."""
 
+    ON_CONNECTION = Peer.ON_CONNECTION | RECONFIG_PACKETS
+
     configuration: Configuration | None = None  # the active one; None: the ensemble never changes
     proposed: Configuration | None = None  # a later one that may become active
     epoch_begins_with: Configuration | None = None  # what the leader sent with NEWLEADER
@@ -65,16 +67,11 @@ class ReconfigPeer(Peer):
         """Return the configuration that a transaction proposes, or None."""
         raise NotImplementedError(f"{type(self).__name__} does not say which transactions change the ensemble")
 
-    def receive(self, message: Any, ctx: Context) -> bool:
-        """Handle a message. Afterwards end the role if the configuration has changed it."""
-        if type(message) in RECONFIG_PACKETS and not self.is_connected_with(ctx.sender, ctx):
-            ctx.note(f"ignored: {ctx.sender} sent it on an earlier connection")
-            return False
-        heard = super().receive(message, ctx)
+    def after_rule(self, ctx: Context) -> None:
+        """End the role if the configuration has changed it."""
         if self.role_is_over:
             self.role_is_over = False
             self.give_up("the ensemble has changed", ctx)
-        return heard
 
     # -- quorums -------------------------------------------------------------------------------------------------------
 

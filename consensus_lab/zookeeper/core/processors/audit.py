@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Protocol
 
 from consensus_lab.zookeeper.core.acl import Ids, Providers, user_of
 from consensus_lab.zookeeper.core.acl_cache import AccessList
-from consensus_lab.zookeeper.core.requests import Request, Row
+from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.wire.opcodes import MODES, CreateMode, OpCode, Perms
 from consensus_lab.zookeeper.wire.records import CloseSessionTxn, ErrorTxn
 
@@ -46,10 +46,10 @@ class Audit(NamedTuple):
 class Applier(Protocol):
     """The next processor, which applies writes."""
 
-    def process(self, row: Row) -> None: ...
+    def process(self, batch: Batch) -> None: ...
 
 
-class Deed(NamedTuple):
+class AuditEntry(NamedTuple):
     """The effect of a write on one node, or the effect that it would have had."""
 
     operation: str
@@ -67,22 +67,22 @@ class AuditRequestProcessor:
         self._providers = providers
         self._audit = audit
 
-    def process(self, row: Row) -> None:
-        for request in row.writes:
+    def process(self, batch: Batch) -> None:
+        for request in batch.writes:
             session = f"0x{request.session_id & 0xFFFFFFFFFFFFFFFF:x}"
             if isinstance(request.txn, CloseSessionTxn):
                 for path in request.txn.paths_to_delete:
-                    self._tell(Deed(EPHEMERAL_GONE, path), session=session, user=self._audit.user, ip=None)
-            elif row.connection is not None:
+                    self._tell(AuditEntry(EPHEMERAL_GONE, path), session=session, user=self._audit.user, ip=None)
+            elif batch.connection is not None:
                 user = users(request.ids, self._providers)
-                for deed in deeds(request):
-                    self._tell(deed, session=session, user=user, ip=row.connection.address)
-        self._next.process(row)
+                for entry in entries_of(request):
+                    self._tell(entry, session=session, user=user, ip=batch.connection.address)
+        self._next.process(batch)
 
-    def _tell(self, deed: Deed, *, session: str, user: str | None, ip: str | None) -> None:
+    def _tell(self, entry: AuditEntry, *, session: str, user: str | None, ip: str | None) -> None:
         who = {"session": session, "user": user, "ip": ip}
-        what = {"operation": deed.operation, "znode": deed.znode, "znode_type": deed.mode, "acl": deed.acl}
-        self._audit.tell(line(who | what, "success" if deed.done else "failure"), deed.done)
+        what = {"operation": entry.operation, "znode": entry.znode, "znode_type": entry.mode, "acl": entry.acl}
+        self._audit.tell(line(who | what, "success" if entry.done else "failure"), entry.done)
 
 
 def line(facts: dict[str, str | None], result: str) -> str:
@@ -95,25 +95,26 @@ def users(ids: Ids, providers: Providers) -> str | None:
     return ",".join(name for id in ids if (name := user_of(id, providers)).strip()) or None
 
 
-def deeds(request: Request) -> Iterator[Deed]:
+def entries_of(request: Request) -> Iterator[AuditEntry]:
     """The effects of a client's write: one, or for a successful multi one for each operation."""
     if isinstance(request.txn, tuple):
         txns = [part.txn for part in request.txn]
         if any(isinstance(txn, ErrorTxn) for txn in txns):
-            yield Deed(OPERATIONS[OpCode.multi], done=False)
+            yield AuditEntry(OPERATIONS[OpCode.multi], done=False)
         else:
             parts = zip(request.record, txns, strict=True)
-            yield from (deed(op.type, op.record, txn) for op, txn in parts if op.type in OPERATIONS)
+            yield from (entry_of(op.type, op.record, txn) for op, txn in parts if op.type in OPERATIONS)
     elif request.type in OPERATIONS:
-        yield deed(request.type, request.record, None if request.txn_type == OpCode.error else request.txn)
+        yield entry_of(request.type, request.record, None if request.txn_type == OpCode.error else request.txn)
 
 
-def deed(type: int, asked: Any, txn: Any) -> Deed:
+def entry_of(type: int, asked: Any, txn: Any) -> AuditEntry:
     """The effect of one operation, from the request and its transaction. A refused operation has no transaction."""
     path = getattr(asked if txn is None else txn, "path", None)
     flags = getattr(asked, "flags", None)
     mode = CreateMode(flags).name.lower() if flags in MODES else None
-    return Deed(OPERATIONS[type], path, mode, acl_text(asked.acl) if type == OpCode.set_acl else None, txn is not None)
+    acl = acl_text(asked.acl) if type == OpCode.set_acl else None
+    return AuditEntry(OPERATIONS[type], path, mode, acl, txn is not None)
 
 
 def acl_text(acl: AccessList | None) -> str:

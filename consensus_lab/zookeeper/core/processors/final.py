@@ -14,7 +14,7 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import REFUSED, Connection, Latency, Served
 from consensus_lab.zookeeper.core.database import Applied, Database
-from consensus_lab.zookeeper.core.requests import Request, Row
+from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.core.sessions import NO_PASSWORD, SessionTracker, password
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import encode
@@ -47,12 +47,12 @@ class FinalRequestProcessor:
         self._connections = connections
         self._latency = latency
 
-    def process(self, row: Row) -> None:
-        """Apply the transactions of a row of writes, and answer their client."""
-        connection = row.connection
-        for request in row.writes:
+    def process(self, batch: Batch) -> None:
+        """Apply the transactions of a batch of writes, and answer their client."""
+        connection = batch.connection
+        for request in batch.writes:
             applied = self._database.apply(
-                request.session_id, request.zxid, row.now.wall, request.txn_type, request.txn, request.digest
+                request.session_id, request.zxid, batch.now.wall, request.txn_type, request.txn, request.digest
             )
             self._changes.applied(request.zxid, request.digest)
             if applied.error or request.type in NOT_JUST_ANSWERED:
@@ -64,41 +64,41 @@ class FinalRequestProcessor:
                 self.answer_followers(connection)
         if connection is not None:
             last = REFUSED if applied.error else request.type
-            self.note(connection, row, Served(last, request.xid, request.zxid))
+            self.note(connection, batch, Served(last, request.xid, request.zxid))
 
-    def set_data(self, row: Row) -> None:
+    def set_data(self, batch: Batch) -> None:
         """The same for setData. A write here is: xid, zxid, path, data, version, the reply, the tree's digest."""
-        connection, tree, time = row.connection, self._tree, row.now.wall
+        connection, tree, time = batch.connection, self._tree, batch.now.wall
         assert connection is not None
-        out = connection.room_for(len(row.writes))
-        for writes in self.in_turn(connection, row.writes):
+        out = connection.room_for(len(batch.writes))
+        for writes in self.in_turn(connection, batch.writes):
             for _, zxid, path, data, version, reply, _ in writes:
                 tree.set_data(path, data, version, zxid, time)
                 out.append(reply)
             tree.last_processed_zxid = zxid
-        xid, *_, digest = row.writes[-1]
+        xid, *_, digest = batch.writes[-1]
         self._changes.applied(zxid, digest)
-        self.note(connection, row, Served(OpCode.set_data, xid, zxid))
+        self.note(connection, batch, Served(OpCode.set_data, xid, zxid))
 
-    def create(self, row: Row) -> None:
+    def create(self, batch: Batch) -> None:
         """The same for nodes with the open ACL.
 
         A write here is: type, xid, zxid, the parent's path, the path, the node, the parent's cversion, the reply, the
         tree's digest.
         """
-        connection = row.connection
+        connection = batch.connection
         assert connection is not None
-        out = connection.room_for(len(row.writes))
-        for writes in self.in_turn(connection, row.writes):
+        out = connection.room_for(len(batch.writes))
+        for writes in self.in_turn(connection, batch.writes):
             self._add(writes, out)
-        type, xid, zxid, *_, digest = row.writes[-1]
+        type, xid, zxid, *_, digest = batch.writes[-1]
         self._changes.applied(zxid, digest)
-        self.note(connection, row, Served(type, xid, zxid))
+        self.note(connection, batch, Served(type, xid, zxid))
 
-    def _add(self, births: list[Any], out: list[bytes]) -> None:
+    def _add(self, creates: list[Any], out: list[bytes]) -> None:
         """Add nodes to the tree: all at once if they are siblings and no watch or quota notices the difference."""
         tree, newest = self._tree, self._changes.newest
-        _, _, zxids, parent_paths, paths, nodes, cversions, replies, _ = zip(*births, strict=True)
+        _, _, zxids, parent_paths, paths, nodes, cversions, replies, _ = zip(*creates, strict=True)
         if len(set(parent_paths)) == 1 and tree.is_unobserved(parent_paths[0], paths):
             born = dict(zip(paths, nodes, strict=True))
             tree.add_unobserved(parent_paths[0], born, OPEN_ACL_UNSAFE, cversions[-1], zxids[-1])
@@ -113,7 +113,7 @@ class FinalRequestProcessor:
         tree.last_processed_zxid = zxids[-1]
 
     def in_turn(self, connection: Connection, writes: list[Any]) -> Iterator[list[Any]]:
-        """Split a row of writes after each write that other requests wait for."""
+        """Split a batch of writes after each write that other requests wait for."""
         while writes:
             followers = connection.followers
             part = writes[: followers[0].writes - connection.applied] if followers else writes
@@ -122,11 +122,11 @@ class FinalRequestProcessor:
             self.answer_followers(connection)
             writes = writes[len(part) :]
 
-    def note(self, connection: Connection, row: Row, last: Served) -> None:
+    def note(self, connection: Connection, batch: Batch, last: Served) -> None:
         """Update the statistics: the latency, and the last operation of the connection."""
-        latency = self.now - row.now.elapsed
-        self._latency.add(latency, len(row.writes))
-        connection.latency.add(latency, len(row.writes))
+        latency = self.now - batch.now.elapsed
+        self._latency.add(latency, len(batch.writes))
+        connection.latency.add(latency, len(batch.writes))
         connection.last = last
         connection.last_response = self.now
 
@@ -148,12 +148,12 @@ class FinalRequestProcessor:
             if request.type == OpCode.close_session:
                 connection.close()
 
-    def release_reads(self, row: Row) -> None:
+    def release_reads(self, batch: Batch) -> None:
         """Answer the first reads of a client that has reconnected: all writes before its arrival are applied."""
-        assert row.connection is not None
-        row.connection.applied += 1
-        self.answer_followers(row.connection)
-        row.connection.room_for(0)  # it has new output
+        assert batch.connection is not None
+        batch.connection.applied += 1
+        self.answer_followers(batch.connection)
+        batch.connection.room_for(0)  # it has new output
 
     @staticmethod
     def answer_followers(connection: Connection) -> None:

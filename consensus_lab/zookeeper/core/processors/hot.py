@@ -2,6 +2,9 @@
 
 The results equal those of the general codec and `reads`; a property test compares them. Everything unusual is left to
 the general code: null, invalid text, a missing node, or a node that not everyone may read.
+
+The two decoders at the end serve the writes that `hot_writes` leaves to the general path, such as the sequential and
+ephemeral creates of every lock and queue. With the general codec such a write costs the service two fifths more.
 """
 
 from __future__ import annotations

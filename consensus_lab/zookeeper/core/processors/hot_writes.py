@@ -66,7 +66,7 @@ _int = struct.Struct(">i").pack
 _long = struct.Struct(">q").pack
 _SET_DATA = _int(OpCode.set_data)
 
-TakeRow = Callable[[Connection, bytes, int], int]
+TakeBatch = Callable[[Connection, bytes, int], int]
 """Takes in requests of one type, beginning at an offset in a packet. Returns the offset where it stopped."""
 
 

@@ -24,7 +24,7 @@ from consensus_lab.protocols.zab.reconfiguration.configuration import Activated,
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import Refused
-from consensus_lab.zookeeper.quorum.notifications import Heard
+from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.serve.ensemble.calling import first_to_answer
 from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
@@ -265,7 +265,7 @@ class QuorumBus:
         """Stop this server: its disk refuses a snapshot from the leader."""
         self._host.fail(f"a snapshot cannot be written: {error}", DiskError(str(error)))
 
-    def _hear_vote(self, sender: Address, heard: Heard) -> None:
+    def _hear_vote(self, sender: Address, heard: ReceivedVote) -> None:
         later = self.known.later(heard.config)
         if later is not None:
             self.deliver(sender, Activated(later))

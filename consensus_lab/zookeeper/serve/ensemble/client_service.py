@@ -62,15 +62,15 @@ class LiveClientService:
             self._leading.end()
         self._leading = self._learning = None
 
-    # -- the log of the service ----------------------------------------------------------------------------------------
+    # -- writes --------------------------------------------------------------------------------------------------------
 
-    def submit(self, records: Sequence[Any]) -> None:
-        """Take records that the service wants to log. A leader proposes them, a learner sends them to its leader."""
+    def submit(self, batch: Sequence[Any]) -> None:
+        """Give a batch to the process. A leader's has log records to propose, a learner's has forwarded writes."""
         if self._leading is not None:
-            self._member.facts.proposed(records)
-            self._tell(Prepared(tuple(map(txn_of, records))))
+            self._member.facts.proposed(batch)
+            self._tell(Prepared(tuple(map(txn_of, batch))))
         elif self._learning is not None:
-            self._tell(Requests(tuple(records)))
+            self._tell(Requests(tuple(batch)))
 
     def committed(self, txns: Sequence[Txn]) -> None:
         self._member.facts.committed(len(txns))
@@ -86,9 +86,9 @@ class LiveClientService:
     def last_zxid(self) -> int:
         return self._leading.last_zxid if self._leading is not None else 0
 
-    def take_requests(self, learner: Address, requests: Sequence[REQUEST]) -> None:
+    def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST]) -> None:
         if self._leading is not None:
-            self._leading.take_requests(learner, requests, now())
+            self._leading.take_forwarded_writes(learner, writes, now())
             self._member.service.end_turn_soon()
 
     def revalidate(self, learner: Address, session: int, timeout: int) -> bool:

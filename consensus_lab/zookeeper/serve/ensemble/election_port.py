@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.quorum.membership import Member, Place
 from consensus_lab.zookeeper.quorum.notifications import (
     GREETING,
     Greeting,
-    Heard,
+    ReceivedVote,
     decode_greeting,
     decode_notification,
     encode_greeting,
@@ -45,7 +45,7 @@ class ElectionPort:
         me: Member,
         members: Callable[[], Mapping[int, Member]],
         config: Callable[[], str],
-        hear: Callable[[Address, Heard], None],
+        hear: Callable[[Address, ReceivedVote], None],
         links: Links,
     ) -> None:
         self._me = me
@@ -178,7 +178,7 @@ class ElectionPort:
         try:
             while True:
                 length = notification_length(await reader.readexactly(4))
-                heard: Heard = decode_notification(await reader.readexactly(length))
+                heard: ReceivedVote = decode_notification(await reader.readexactly(length))
                 self._hear(address_of(sid), heard)
         except PeerError as error:
             LOG.warning("election: closing the connection to server %d: %s", sid, error)

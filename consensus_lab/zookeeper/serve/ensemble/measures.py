@@ -143,7 +143,7 @@ class Measures(EnsembleFacts):
 
     def _synced(self, *, participant: bool) -> dict[str, LearnerHandler]:
         """Return the followers, or the observers, that have this server's whole history."""
-        learners = {**self.process.handlers, **self.process.observers}
+        learners = {**self.process.handlers, **self.process.observer_master.observers}
         return {
             a: each for a, each in learners.items() if each.stage is Stage.SYNCED and each.participant is participant
         }

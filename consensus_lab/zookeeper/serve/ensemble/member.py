@@ -303,9 +303,9 @@ class Member(Standalone):
 
     # -- the log -------------------------------------------------------------------------------------------------------
 
-    def _submit(self, records: list[Any]) -> None:
-        self.observation.submitted(len(records))
-        self._commit.submit(records)
+    def _submit(self, batch: list[Any]) -> None:
+        self.observation.submitted(len(batch))
+        self._commit.submit(batch)
 
     def _tell_written(self, count: int, size: int, took: float) -> None:
         """Report an fsync to the event loop. This runs in the journal's thread."""

@@ -21,13 +21,13 @@ from consensus_lab.protocols.election.messages import Welcome, Zxid
 from consensus_lab.protocols.election.peer import Peer as ElectionPeer
 from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.peer import Peer
+from consensus_lab.zookeeper.quorum.own_rules import LIBRARY
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
-LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper")
 MADE_BY_PYTHON = frozenset({
     "__dict__", "__weakref__", "__dataclass_fields__", "__dataclass_params__", "__match_args__", "__init__", "__repr__",
-    "__eq__", "__hash__", "__annotations__", "__module__", "__qualname__", "__doc__", "RULES", "in_runs",
-    "__static_attributes__", "__firstlineno__", "__replace__", "__annotate__", "__annotate_func__",
+    "__eq__", "__hash__", "__annotations__", "__module__", "__qualname__", "__doc__", "RULES",
+    "in_batches", "__static_attributes__", "__firstlineno__", "__replace__", "__annotate__", "__annotate_func__",
 })  # fmt: skip
 
 

@@ -46,7 +46,7 @@ from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.explained.sentences import deed
 
 MOST = 200_000  # maximum number of events in a recording
-RUNS = {Proposals: "PROPOSAL", Informs: "INFORM", Acks: "ACK", Commits: "COMMIT"}
+BATCHES = {Proposals: "PROPOSAL", Informs: "INFORM", Acks: "ACK", Commits: "COMMIT"}
 UNTOLD = (PING, REQUEST, SYNC, REVALIDATE, Tick)
 Fact = list[Any]
 
@@ -97,8 +97,8 @@ def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:
 
 
 def packets_of(message: Any) -> Iterator[tuple[str, Zxid | None]]:
-    """Yield the packets of ZAB in a message, each with its zxid. A run stands for several packets."""
-    kind = RUNS.get(type(message), type(message).__name__)
+    """Yield the packets of ZAB in a message, each with its zxid. A batch stands for several packets."""
+    kind = BATCHES.get(type(message), type(message).__name__)
     if isinstance(message, Proposals | Informs):
         yield from ((kind, txn.zxid) for txn in message.txns)
     elif isinstance(message, Missed):

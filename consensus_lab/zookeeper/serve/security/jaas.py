@@ -81,11 +81,6 @@ def users_in(options: Mapping[str, str]) -> dict[str, str]:
     return {key.removeprefix(USER): value for key, value in options.items() if key.startswith(USER)}
 
 
-def parse_jaas(text: str, name: str) -> dict[str, dict[str, str]]:
-    """Return the users of each section."""
-    return {title: users_in(section.options) for title, section in parse_sections(text, name).items()}
-
-
 def parse_sections(text: str, name: str) -> dict[str, Section]:
     """Return all sections by their names."""
     tokens = tokenize(text, name)

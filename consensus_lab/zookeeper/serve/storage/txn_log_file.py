@@ -36,7 +36,7 @@ class LogFile:
             if self._file < 0:
                 self._begin(zxid_of(bodies[0]))
             data = entry(*bodies)
-            self._lay_zeros()
+            self._preallocate()
             self._write(data)
             self._make_durable()
         except OSError as error:
@@ -65,7 +65,7 @@ class LogFile:
         self._size = self._position
         sync_folder(self._folder.log_dir)
 
-    def _lay_zeros(self) -> None:
+    def _preallocate(self) -> None:
         """Preallocate zeros: an fsync is faster if the file size does not change.
 
         The zeros may be sparse, as with Apache.

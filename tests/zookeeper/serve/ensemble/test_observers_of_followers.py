@@ -108,6 +108,6 @@ def test_an_observer_is_not_accepted_before_the_follower_has_entered_the_epoch(t
             ensemble.member.host.deliver("n4", OfObserver(m.Connect(1)))
             line.say(m.LEADERINFO(Zxid(2, 0)))
             await line.hear(m.ACKEPOCH)
-            assert not ensemble.member.process.observers
+            assert not ensemble.member.process.observer_master.observers
 
     asyncio.run(story())

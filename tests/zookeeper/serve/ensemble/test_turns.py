@@ -15,7 +15,7 @@ from consensus_lab.protocols.zab.learner_handler import sync_follower
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
-from consensus_lab.zookeeper.quorum.batches import Missed, with_runs
+from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
 from consensus_lab.zookeeper.quorum.packets import PacketReader, packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
@@ -45,7 +45,7 @@ class Turns:
 
 def test_a_leader_tells_a_learner_all_that_it_lacks_in_one_message(tmp_path: Path) -> None:
     history = leader(tmp_path, logged=MANY, committed=MANY)
-    diff, missed = with_runs(sync_follower(history, Zxid(1, 5), 500, MANY).queue)
+    diff, missed = with_missed(sync_follower(history, Zxid(1, 5), 500, MANY).queue)
     assert isinstance(diff, m.DIFF)
     assert isinstance(missed, Missed)
     assert len(missed.txns) == MANY - 5

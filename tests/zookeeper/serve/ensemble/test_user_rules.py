@@ -60,7 +60,7 @@ def test_rules_of_several_classes_make_one_server():
     server = server_of([Judging, Committing, Numbering])
     assert issubclass(server, QuorumPeer)
     assert not issubclass(server, election.Peer)
-    assert not server.in_runs
+    assert not server.in_batches
     peer = object.__new__(server)
     peer.epoch, peer.weightless = 4, frozenset()
     assert peer.next_epoch(7) == 9
@@ -95,8 +95,8 @@ def test_an_observer_may_stand_for_election_by_a_wrong_rule():
     assert peer.initial_vote() == Vote(0, Zxid(2, 7), 4)
 
 
-def test_rules_that_no_run_passes_by_leave_runs_alone():
-    assert server_of([Judging, Numbering]).in_runs
+def test_rules_that_no_batch_passes_over_leave_batches_alone():
+    assert server_of([Judging, Numbering]).in_batches
 
 
 @pytest.mark.parametrize(
