@@ -10,6 +10,8 @@ from typing import Any, ClassVar
 import click
 from click.shell_completion import CompletionItem
 
+from consensus_lab.kernel.harmless import harmless
+from consensus_lab.kernel.typed_text import newer, version_in
 from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput, decoded
 
 
@@ -107,7 +109,6 @@ def refuse_unwritable(path: Path) -> None:
 def refuse_newer_trace(path: Path) -> None:
     """Raise BadInput if this file is a trace of a newer version, which this one could not write again."""
     from consensus_lab.kernel.trace import VERSION
-    from consensus_lab.kernel.typed_text import newer, version_in
 
     if os.path.isfile(path) and os.access(path, os.R_OK):
         with path.open("rb") as old:
@@ -117,10 +118,14 @@ def refuse_newer_trace(path: Path) -> None:
 
 
 def write(path: Path, text: str) -> None:
-    """Write a file that the user asked for. Raises BadInput if that fails."""
+    """Write a file that the user asked for. Raises BadInput if that fails.
+
+    Control characters are spelled out: XML has no place for them. A trace keeps them, because a replay compares it.
+    """
     from consensus_lab.sim.trace_files import write_whole
 
+    is_trace = version_in(text, "trace") is not None
     try:
-        write_whole(path, text)
+        write_whole(path, text.encode(errors="backslashreplace").decode() if is_trace else harmless(text))
     except OSError as error:
         raise BadInput(f"cannot write {path}: {error.strerror}") from None

@@ -1,4 +1,4 @@
-"""Print a plainer sign where a terminal or a file cannot hold one: + for ✓.
+"""Print a plainer sign where a terminal or a file cannot hold one, or would obey it: + for ✓, \\x1b for ESC.
 
 On Windows, output that goes to a file or a pipe is often in an encoding that lacks ✓ and →.
 """
@@ -8,6 +8,10 @@ from __future__ import annotations
 import codecs
 import io
 import sys
+
+import click.utils
+
+from consensus_lab.kernel.harmless import guard_streams
 
 PLAINER = {"✓": "+", "✗": "x", "·": ".", "…": "~", "–": "-", "─": "-", "×": "x", "→": ">", "∅": "0", "│": "|"}
 
@@ -20,8 +24,11 @@ def plainer(error: UnicodeError) -> tuple[str, int]:
 
 
 def print_plainer_signs() -> None:
-    """From now on, signs that standard output and standard error lack are replaced."""
+    """From now on, signs that standard output and standard error lack are replaced, and so are control characters."""
     codecs.register_error("plainer", plainer)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="plainer")
+    guard_streams()
+    # For a Windows console and for ASCII output, click would make streams of its own, which write past the guard.
+    vars(click.utils).update(_default_text_stdout=lambda: sys.stdout, _default_text_stderr=lambda: sys.stderr)

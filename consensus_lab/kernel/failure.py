@@ -13,6 +13,7 @@ from types import FunctionType
 from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
+from consensus_lab.kernel.harmless import shortened
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
 
@@ -35,7 +36,8 @@ def describe_failure(process: Process, rule: str, happening: str, error: BaseExc
     frame = where_raised(process, rule, error)
     place = getattr(error, "place", None)  # an error may know better where it arose than its traceback does
     where = f" ({place or f'{frame.filename}, line {frame.lineno}'})" if frame else ""
-    return f"rule {rule} raised {type(error).__name__} on {happening}: {error}{where}{_suspects(process, frame)}"
+    what = shortened(f"{type(error).__name__} on {happening}: {error}")
+    return f"rule {rule} raised {what}{where}{_suspects(process, frame)}"
 
 
 def where_raised(process: Process, rule: str, error: BaseException) -> FrameSummary | None:

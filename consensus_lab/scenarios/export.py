@@ -66,7 +66,7 @@ def read_export(text: str) -> Record:
         header = Header(whole["protocol"], tuple(whole["cast"].items()), whole["scenario"])
     except BadText:
         raise
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):
         raise BadText("it is not the JSON of a trace, as 'consensus-lab run --json' writes it") from None
     return Record(header, tuple(lines), captions)
 

@@ -16,6 +16,7 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, ProcessP
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from consensus_lab.kernel.harmless import guard_streams
 from consensus_lab.sweep.tally import Row, Tally
 from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Work, perform
 
@@ -93,12 +94,13 @@ class Workers:
         self._pool = self._started()
 
     def _started(self) -> ProcessPoolExecutor:
-        return ProcessPoolExecutor(self.count, multiprocessing.get_context("spawn"), initializer=_ignore_interrupts)
+        return ProcessPoolExecutor(self.count, multiprocessing.get_context("spawn"), initializer=_prepare_worker)
 
 
-def _ignore_interrupts() -> None:
+def _prepare_worker() -> None:
     """Ignore Ctrl-C: the process that started the sweep handles it and ends the workers."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    guard_streams()  # a user's rules may print
 
 
 class PoolRun:

@@ -7,6 +7,7 @@ import io
 import json
 from collections.abc import Iterator
 
+from consensus_lab.kernel.harmless import one_line, shortened, spreadsheet_cell
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.tally import Row
@@ -14,6 +15,7 @@ from consensus_lab.sweep.tally import Row
 FORMAT, VERSION = "consensus-lab-sweep", 1
 SHOWN = 20
 """The most failures that are printed. The files have all of them."""
+LONGEST_NUMBER = 100
 
 NBGRADER = (
     "assignment", "duedate", "timestamp", "student_id", "last_name", "first_name", "email", "raw_score",
@@ -24,13 +26,14 @@ NBGRADER = (
 def report_lines(sweep: Sweep) -> Iterator[str]:
     """The result as lines of text."""
     yield f"{summary(sweep)}\n"
-    width = max((len(row["item"]) for row in sweep.tally.failures[:SHOWN]), default=0)
-    for row in in_order(sweep.tally.failures)[:SHOWN]:
-        yield f"  {row['item']:<{width}}  {row['what'].partition(chr(10))[0]}"
+    shown = [(shortened(one_line(row["item"])), row["what"]) for row in in_order(sweep.tally.failures)[:SHOWN]]
+    width = max((len(item) for item, _ in shown), default=0)
+    for item, what in shown:
+        yield f"  {item:<{width}}  {shortened(what.partition(chr(10))[0])}"
     if len(sweep.tally.failures) > SHOWN:
         yield f"  ... and {len(sweep.tally.failures) - SHOWN} more"
     for row in sweep.lost:
-        yield f"  not done: {', '.join(row['items'])}: {row['why']}"
+        yield f"  not done: {one_line(', '.join(row['items']))}: {row['why']}"
     if sweep.interrupted:
         yield "  interrupted: these figures do not include unfinished checks"
 
@@ -48,7 +51,8 @@ def in_order(rows: list[Row]) -> list[Row]:
     """Sorted by item, with numbers in numeric order."""
 
     def key(row: Row) -> list[tuple[bool, int, str]]:
-        return [(not word.isdigit(), int(word) if word.isdigit() else 0, word) for word in row["item"].split()]
+        words = ((word, word.isdecimal() and len(word) < LONGEST_NUMBER) for word in row["item"].split())
+        return [(not is_number, int(word) if is_number else 0, word) for word, is_number in words]
 
     return sorted(rows, key=key)
 
@@ -93,5 +97,5 @@ def _table(columns: tuple[str, ...], rows: list[Row]) -> str:
     text = io.StringIO()
     writer = csv.DictWriter(text, columns, restval="", extrasaction="ignore", lineterminator="\n")
     writer.writeheader()
-    writer.writerows(rows)
+    writer.writerows({name: spreadsheet_cell(value) for name, value in row.items()} for row in rows)
     return text.getvalue()
