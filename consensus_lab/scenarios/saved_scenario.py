@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.harmless import one_line
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
@@ -56,7 +57,8 @@ def python_text(
     again = story(script, str(path)).perform()
     if not again.succeeded:
         raise BadInput(f"it would not go the same way again: {again.failure or again.unexpected}")
-    return FILE.format(title=title, name=path.name, script=script, function=path.stem.replace("-", "_"))
+    heading, name = (one_line(text).replace("\\", "\\\\") for text in (title, path.name))  # they stand in a docstring
+    return FILE.format(title=heading, name=name, script=script, function=path.stem.replace("-", "_"))
 
 
 def _lines(

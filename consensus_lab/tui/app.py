@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 
+from textual.filter import LineFilter
 from textual.theme import Theme
 
 from consensus_lab.language.sentences import tr
@@ -32,6 +33,7 @@ from consensus_lab.tui.screens.catalogue import catalogue
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.stale_clicks import ignore_stale_clicks
 from consensus_lab.tui.state_tree import Fold
+from consensus_lab.tui.users_text import WithoutControls
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Pane
 
@@ -42,6 +44,7 @@ SHOWN_EVERY = 5_000
 LOOK_AROUND = 2.0  # seconds
 NEWS_EVERY = 0.5  # seconds
 STDIN = 0
+WITHOUT_CONTROLS = WithoutControls()
 
 
 def leave_with_the_terminal() -> None:
@@ -73,12 +76,14 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
         ignore_stale_clicks()
         self.loaded = loaded
         self.preferences = preferences or Preferences()
+        theme = self.preferences.get("theme")
+        if isinstance(theme, str) and theme in self.available_themes:
+            self.theme = theme
+            self.colours = Colours(self.current_theme)
 
     def on_mount(self) -> None:
-        theme = self.preferences.get("theme")
-        if theme in self.available_themes:
-            self.theme = theme
         self.theme_changed_signal.subscribe(self, self._theme_changed)
+        self.app_resume_signal.subscribe(self, lambda _: self.refresh(layout=True))  # the shell has used the terminal
         self.call_after_refresh(self._opened)
         if isinstance(self.model.session, LiveSession):
             self.set_interval(NEWS_EVERY, self._grow)
@@ -107,13 +112,17 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
     def _grow(self) -> None:
         """Show what has happened in a run that goes on."""
         session = self.model.session
-        if isinstance(session, LiveSession) and session.grow():
+        told = list(session.narration())  # a run that breaks off has a last sentence, but no new step
+        if isinstance(session, LiveSession) and (session.grow() or session.narration() != told):
             self.show()
 
     def _theme_changed(self, theme: Theme) -> None:
         self.colours = Colours(theme)
         self.preferences.remember("theme", theme.name)
         self.show()
+
+    def get_line_filters(self) -> Sequence[LineFilter]:
+        return [*super().get_line_filters(), WITHOUT_CONTROLS]
 
     def get_css_variables(self) -> dict[str, str]:
         return {**super().get_css_variables(), **Colours(self.current_theme).variables()}

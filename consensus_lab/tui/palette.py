@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Any, cast
 
 from textual.command import Command as PaletteEntry
 from textual.command import CommandList, CommandPalette, DiscoveryHit, Hit, Hits, Provider
+from textual.content import Content
 from textual.css.query import NoMatches
+from textual.fuzzy import Matcher
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -57,7 +59,7 @@ class SteppingCommands(Provider):
         for name, help_text, run in (*self._actions(), *self._choices(), *self._scenarios(), *self._themes()):
             score = matcher.match(name)
             if score > 0:
-                yield Hit(score, matcher.highlight(name), once(run), help=help_text)
+                yield Hit(score, highlighted(name, matcher), once(run), help=help_text)
 
     def _actions(self) -> Iterator[Command]:
         for key in every_key():
@@ -87,6 +89,15 @@ class SteppingCommands(Provider):
             return run()
 
         return close_and_run
+
+
+def highlighted(name: str, matcher: Matcher) -> Content:
+    """The name with the letters that match marked. `Matcher.highlight` would read brackets in a message as markup."""
+    content = Content(name)
+    for offset in matcher.fuzzy_search.match(matcher.query, name)[1]:
+        if not name[offset].isspace():
+            content = content.stylize(matcher.match_style, offset, offset + 1)
+    return content
 
 
 def once(run: Callable[[], Any]) -> Callable[[], Any]:

@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-import json
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from platformdirs import user_config_path
 
+from consensus_lab.scenarios import remembered
+
+VERSION = 1
+
 
 class Preferences:
-    """Values by name. A file that is missing or damaged counts as empty, and one that cannot be written is left."""
+    """Values by name. A file that is missing or damaged counts as empty.
+
+    One that cannot be written, or is of a newer version, is left as it is.
+    """
 
     def __init__(self, path: Path | None = None) -> None:
         """`path` is the file; None keeps everything in memory."""
         self.path = path
-        self.values: dict[str, Any] = {}
-        if path is not None:
-            with suppress(OSError, ValueError):
-                found = json.loads(path.read_text(encoding="utf-8"))
-                self.values = found if isinstance(found, dict) else {}
+        self.values: dict[str, Any] = (remembered.recall(path) if path else None) or {}
 
     @classmethod
     def of_user(cls) -> Preferences:
@@ -36,7 +38,6 @@ class Preferences:
         if self.values.get(name) == value:
             return
         self.values[name] = value
-        if self.path is not None:
+        if self.path is not None and not remembered.is_newer(self.values, VERSION):
             with suppress(OSError):
-                self.path.parent.mkdir(parents=True, exist_ok=True)
-                self.path.write_text(json.dumps(self.values, indent=2) + "\n", encoding="utf-8")
+                remembered.store(self.path, self.values)

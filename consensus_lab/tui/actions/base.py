@@ -24,8 +24,9 @@ class ModelApp(App[None]):
         return self.stepping
 
     def show(self) -> None:
-        """Draw the view model as it is now."""
-        self.stepping.show(self.model, self.colours)
+        """Draw the view model as it is now. Before the screen is mounted there is nothing to draw on."""
+        if self.stepping.is_mounted:
+            self.stepping.show(self.model, self.colours)
 
     def say(self, sentence: str) -> None:
         """Show a sentence in the "why" pane until the next key."""

@@ -79,7 +79,7 @@ class Dialog(AnsweredOnce, ModalScreen[Any], Generic[Answer]):
 
     def compose(self) -> ComposeResult:
         box = Vertical(*self.content())
-        box.border_title, box.border_subtitle = self.heading, self.hint
+        box.border_title, box.border_subtitle = Text(self.heading), Text(self.hint)
         yield box
 
     def content(self) -> list[Any]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from rich.text import Text
 from textual.binding import Binding
 from textual.widgets import SelectionList
 from textual.widgets.selection_list import Selection
@@ -35,7 +36,7 @@ class FieldsDialog(Dialog[FieldChoice]):
         process, plays = self.model.session.start.cast.processes[node], role(self.model.session.start.cast, node)
         shown = self.model.fields.names(node)
         names = dict.fromkeys((*shown, *process.key_fields, *process.facts()))
-        return [Selection(f"{plays}: {name.replace('_', ' ')}", (node, name), name in shown) for name in names]
+        return [Selection(Text(f"{plays}: {name.replace('_', ' ')}"), (node, name), name in shown) for name in names]
 
     def action_done(self) -> None:
         chosen: FieldChoice = dict.fromkeys(self.first.values(), ())

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from rich.text import Text
 from textual.binding import Binding
 from textual.widgets import SelectionList
 from textual.widgets.selection_list import Selection
@@ -35,7 +36,7 @@ class HideDialog(Dialog[Hidden]):
             **{verb: tr(word) for verb, word in VERBS.items()},
             **{name: tr("message {name}", name=name) for name in kinds(self.model.session.steps)},
         }
-        events = [Selection(word, ("kind", kind), kind not in hidden.kinds) for kind, word in words.items()]
+        events = [Selection(Text(word), ("kind", kind), kind not in hidden.kinds) for kind, word in words.items()]
         return [SelectionList(*nodes, *events)]
 
     def action_done(self) -> None:

@@ -34,7 +34,7 @@ def claims_table(world: World, colours: Colours) -> Table:
         witness = violated.get(claim.name)
         colour = colours["holds" if witness is None else "violated"]
         table.add_row(
-            Text("✓" if witness is None else "✗", colour), Text(claim.name, "bold"), translated(claim.sentence)
+            Text("✓" if witness is None else "✗", colour), Text(claim.name, "bold"), Text(translated(claim.sentence))
         )
         if witness is not None:
             table.add_row("", "", Text(tr("violated: {witness}", witness=translated(witness)), colour))

@@ -27,9 +27,9 @@ class Display(Pane):
         owner = model.node if model.node in offers else next(iter(offers))
         offer = offers[owner]
         if isinstance(offer, Listing):
-            self.border_title = translated(title)
+            self.border_title = Text(translated(title))
             return list(_listing(offer.text, offers, colours, width))
-        self.border_title = tr("{title} of {owner}", title=translated(title), owner=owner)
+        self.border_title = Text(tr("{title} of {owner}", title=translated(title), owner=owner))
         return list(_outline(offer, Fold((title, owner)), model, colours, width))
 
     def show(self, model: ViewModel, colours: Colours) -> None:
