@@ -5,11 +5,13 @@ from __future__ import annotations
 import io
 import json
 import zipfile
+import zlib
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.scenarios.remembered import json_object
 from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded
 
 FORMAT, VERSION = "consensus-lab-pack", 1
@@ -43,13 +45,13 @@ def read_pack(path: Path) -> Pack:
     """Read a pack. Raises BadInput, naming the file, if it is none."""
     try:
         with zipfile.ZipFile(path) as files:
-            about = json.loads(_text(files, ABOUT, path))
+            about = json_object(_text(files, ABOUT, path))
             text = _text(files, ANSWERS, path)
-    except (OSError, zipfile.BadZipFile, KeyError, ValueError) as error:
+    except (OSError, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, KeyError, ValueError) as error:
         if isinstance(error, BadInput):
             raise
         raise BadInput(f"{path} is no pack: 'consensus-lab learn pack' makes one") from None
-    if not isinstance(about, dict) or about.get("format") != FORMAT or not isinstance(about.get("student"), str):
+    if about is None or about.get("format") != FORMAT or not isinstance(about.get("student"), str):
         raise BadInput(f"{path} is no pack: 'consensus-lab learn pack' makes one")
     if about.get("version") != VERSION:
         raise BadInput(f"{path} was packed by a newer version of consensus-lab")

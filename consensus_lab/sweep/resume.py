@@ -1,21 +1,30 @@
 """Stores each result of a class at once, so that a stopped sweep can continue. The file has a JSON object on each line.
-A stored result is used only if the same text is graded in the same way.
+A stored result is used only if the same text is graded in the same way. A damaged line is skipped, so that
+student is graded again; lines are only ever added.
 """
 
 from __future__ import annotations
 
+import codecs
 import hashlib
 import json
+import os
 from collections import Counter
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.remembered import json_object
+from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.tally import Row, Tally
 
 FORMAT, VERSION = "consensus-lab-results", 1
+HEADER = json.dumps({"format": FORMAT, "version": VERSION}) + "\n"
+ROW = dict.fromkeys(("student", "file", "timestamp", "lesson", "status"), str) | dict.fromkeys(
+    ("score", "max_score"), int | float
+)
+FAILURE = {"item": str, "what": str}
 
 
 class KeptResults:
@@ -26,20 +35,19 @@ class KeptResults:
         self.common = common
         self.known: dict[str, Row] = {}  # by student
         self._keys: dict[str, str] = {}
-        if path.exists() and path.stat().st_size:
-            self._read()
+        text = read_text(path, errors="replace") if os.path.exists(path) else ""
+        if HEADER.startswith(text):  # it is new, or was stopped in its first line
+            self._write(HEADER.removeprefix(text))
         else:
-            self._append({"format": FORMAT, "version": VERSION})
+            self._read(text)
 
-    def _read(self) -> None:
-        text = self.path.read_text(encoding="utf-8", errors="replace")
-        lines = text.splitlines()
-        first = _object(lines[0])
+    def _read(self, text: str) -> None:
+        first, *rest = (json_object(line) or {} for line in text.split("\n"))
         if first.get("format") != FORMAT:
             raise BadInput(f"{self.path} is no file of results: --resume makes one")
         if first.get("version") != VERSION:
             raise BadInput(f"{self.path} was written by a newer version of consensus-lab; it is left as it is")
-        for kept in filter(None, map(_object, lines[1:])):
+        for kept in filter(_is_sound, rest):
             self.known[kept["row"]["student"]] = kept
         if not text.endswith("\n"):  # it was stopped in the middle of a line
             self._write("\n")
@@ -73,22 +81,27 @@ class KeptResults:
             if student not in self.known and row["status"] != "unjudged":
                 kept = {"key": self._keys[student], "row": row, "failure": failures.get(student)}
                 self.known[student] = kept
-                self._append(kept)
-
-    def _append(self, told: dict[str, Any]) -> None:
-        self._write(json.dumps(told) + "\n")
+                self._write(json.dumps(kept) + "\n")
 
     def _write(self, text: str) -> None:
         try:
-            with self.path.open("a", encoding="utf-8") as file:
-                file.write(text)
+            with self.path.open("a+b") as file:
+                file.seek(0)
+                file.write(text.encode(_encoding(file.read(2))))
         except OSError as error:
             raise BadInput(f"cannot write {self.path}: {error.strerror}") from None
 
 
-def _object(line: str) -> Row:
-    try:
-        found = json.loads(line)
-    except ValueError:
-        return {}
-    return found if isinstance(found, dict) else {}
+def _encoding(beginning: bytes) -> str:
+    """The encoding of a file that begins so. An editor on Windows may have saved it as UTF-16."""
+    return {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}.get(beginning, "utf-8")
+
+
+def _is_sound(kept: Row) -> bool:
+    """Whether a line is a whole result."""
+    is_told = "failure" in kept and (kept["failure"] is None or _fits(kept["failure"], FAILURE))
+    return is_told and isinstance(kept.get("key"), str) and _fits(kept.get("row"), ROW)
+
+
+def _fits(row: object, kinds: dict[str, Any]) -> bool:
+    return isinstance(row, dict) and all(isinstance(row.get(name), kind) for name, kind in kinds.items())

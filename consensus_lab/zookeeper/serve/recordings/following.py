@@ -8,6 +8,7 @@ from pathlib import Path
 from tempfile import gettempdir
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.sentences import tr
 from consensus_lab.sim import WorldStep
 from consensus_lab.zookeeper.serve.recordings.merging import Merging
 from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Heard, read_line, read_recordings
@@ -33,8 +34,17 @@ class Following:
     def news(self) -> Sequence[WorldStep]:
         """Return the steps since the last call."""
         known, before = time.time_ns() // 1000 - LAG, len(self._merging.steps)
-        for path in self._read:
-            self._read_on(path)
+        if not self._read:
+            return ()
+        try:
+            for path in self._read:
+                self._read_on(path)
+        except (OSError, BadInput):
+            self._read = {}  # without one server's events, those of the others would make a run that never was
+            self.captions.setdefault(before, []).append(
+                tr("The ensemble cannot be followed any further: it has ended, or a recording is damaged.")
+            )
+            return ()
         self._merging.run(known)
         return self._merging.steps[before:]
 
@@ -44,7 +54,7 @@ class Following:
             file.seek(offset)
             data = file.read()
         whole = data[: data.rfind(b"\n") + 1]
-        for number, line in enumerate(whole.decode().splitlines()):
+        for number, line in enumerate(whole.decode(errors="replace").splitlines()):
             at, kind, facts = read_line(line, str(path))
             if kind == "up" and node in self._running and (offset or number):
                 self._merging.add(Heard(at - 1, node, "killed", ()))  # it was killed

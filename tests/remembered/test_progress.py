@@ -1,0 +1,110 @@
+"""A student can go on, whatever has happened to the file with the progress."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.workbook import Workbook, start
+from tests.cli.test_commands import invoke
+from tests.remembered.damage import DAMAGE, ENCODINGS, damage, forbid_writing, is_kept, save_again
+
+COMMANDS = ("learn list", "learn hint mine", "learn pack mine Ada")
+
+
+@pytest.fixture
+def book(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Workbook:
+    """A lesson whose first exercise has passed."""
+    monkeypatch.chdir(tmp_path)
+    started = start(find_lesson("two-phase-commit"), Path("mine"))
+    started.remember(passed=[started.lesson.exercises[0].name])
+    return started
+
+
+def goes_on() -> None:
+    for command in COMMANDS:
+        done = invoke(*command.split())
+        assert done.exit_code == 0, (command, done.output, done.exception)
+        assert len(done.stderr.splitlines()) <= 1
+
+
+def test_the_second_start_knows_what_has_passed_and_which_hints_were_shown(book: Workbook) -> None:
+    first, second = (invoke("learn", "hint", "mine").output for _ in range(2))
+    assert book.lesson.exercises[1].name in first
+    assert len(second) > len(first)
+    assert [file.name for file in book.private.iterdir()] == ["state.json"]
+
+
+@pytest.mark.parametrize("kind", DAMAGE)
+def test_a_damaged_file_is_replaced_and_kept(kind: str, book: Workbook) -> None:
+    damaged = damage(book.progress.file, kind)
+    goes_on()
+    assert book.progress.facts["hints"]
+    assert is_kept(damaged, book.private)
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+def test_it_may_be_edited_on_windows(encoding: str, book: Workbook) -> None:
+    save_again(book.progress.file, encoding)
+    goes_on()
+    assert len(book.passed) == 1
+
+
+@pytest.mark.parametrize("name", ["hints", "differences", "version", "unknown"])
+@pytest.mark.parametrize("value", [None, "x", -1, [[]], {"Vote": -9}, {"Vote": [7]}, {"Vote": None}], ids=str)
+def test_a_fact_of_the_wrong_type_does_not_cost_what_has_passed(name: str, value: object, book: Workbook) -> None:
+    fact = dict.fromkeys((each.name for each in book.lesson.exercises), value["Vote"]) if type(value) is dict else value
+    book.progress.file.write_text(json.dumps(book.progress.facts | {name: fact}))
+    assert len(book.hint(book.next)) == 1
+    assert book.difference(book.next) == ()
+    assert len(book.passed) == 1
+
+
+@pytest.mark.parametrize("fact", [{"passed": 7}, {"passed": [[]]}, {"lesson": "another"}, {"lesson": []}], ids=str)
+def test_progress_that_cannot_be_used_is_kept(fact: dict[str, object], book: Workbook) -> None:
+    book.progress.file.write_bytes(before := json.dumps(book.progress.facts | fact).encode())
+    goes_on()
+    assert not book.passed
+    assert is_kept(before, book.private)
+
+
+def test_an_exercise_that_the_lesson_does_not_have_is_ignored(book: Workbook) -> None:
+    book.remember(passed=["NoSuchExercise"], hints={"NoSuchExercise": 99})
+    goes_on()
+    assert book.next == book.lesson.exercises[0]
+
+
+@pytest.mark.parametrize("obstacle", ["a folder", "a file for the folder", "newer"])
+def test_what_stands_in_its_place_is_left_there(obstacle: str, book: Workbook) -> None:
+    file = {"a folder": book.progress.file / "inside", "newer": book.progress.file}.get(obstacle, book.private)
+    shutil.rmtree(book.private)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text('{"version": 2}')
+    goes_on()
+    assert book.remember(passed=[])
+    assert file.read_text() == '{"version": 2}'
+
+
+def test_hints_are_given_where_nothing_can_be_written(book: Workbook, monkeypatch: pytest.MonkeyPatch) -> None:
+    forbid_writing(monkeypatch)
+    assert invoke("learn", "hint", "mine").exit_code == 0
+    assert len(book.passed) == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("obstacle", ["deep lists", "a file for the folder"])
+def test_a_lesson_is_graded_all_the_same(obstacle: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    book = start(find_lesson("00"), Path("mine"))
+    if obstacle in DAMAGE:
+        damage(book.progress.file, obstacle)
+    else:
+        shutil.rmtree(book.private)
+        book.private.write_text("")
+    done = invoke("grade", "mine", "1")
+    assert isinstance(done.exception, SystemExit)
+    assert done.exit_code == 1
+    assert "0 of 2 points" in done.output
+    assert len(done.stderr.splitlines()) <= 1
