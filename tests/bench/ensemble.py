@@ -5,7 +5,7 @@ processor time that each server took for one request, which hardly depends on ot
 killed a few times, to see how long the others need until one of them leads.
 Run: ``make bench ARGS=ensemble``; $CELLS chooses kinds, as in CELLS=set. Needs java, gcc and Apache ZooKeeper. With
 ``--markdown``, as in ``python -m tests.bench.ensemble --markdown``, it prints the table on the site's page
-`zookeeper.md`.
+`measurements.md`.
 """
 
 from __future__ import annotations
