@@ -32,7 +32,7 @@ def everyone_is_free(view: View) -> str | None:
 
 def nothing_of(process: Process) -> None:
     """Agreement of Paxos reads journals and decisions, but no process. With this information the search checks the
-    claim only when one of these has changed, which is 5 to 6 times as fast.
+    claim only when one of these has changed, which is several times as fast.
     """
 
 
