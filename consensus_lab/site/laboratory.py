@@ -59,14 +59,30 @@ def npm_package(name: str, version: str) -> Path | str:
     cache.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache) as aside:
         command = [npm, "pack", "--silent", f"{name}@{version}", "--pack-destination", aside]
-        done = subprocess.run(command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
+        )
         archives = list(Path(aside).glob("*.tgz"))
         if done.returncode or not archives:
             return f"npm could not fetch {name}: {done.stderr.strip()[-300:]}"
-        with tarfile.open(archives[0]) as archive:
-            archive.extractall(aside, filter="data")
+        unpack(archives[0], Path(aside, "package"))
         Path(aside, "package").rename(folder)
     return folder
+
+
+def unpack(archive: Path, folder: Path) -> None:
+    """Write the plain files of an npm package into this folder, and nothing outside it.
+
+    `extractall` does that only with a filter, which Python has since 3.11.4. Debian 12 has 3.11.2.
+    """
+    folder.mkdir()
+    with tarfile.open(archive) as packed:
+        for member in packed:
+            target = (folder.parent / member.name).resolve()
+            content = packed.extractfile(member) if member.isfile() else None
+            if content is not None and target.is_relative_to(folder.resolve()):
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.write_bytes(content.read())
 
 
 def pack(target: Path) -> None:
