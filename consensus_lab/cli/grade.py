@@ -16,7 +16,7 @@ from consensus_lab.grading.reports import FORMATS, STRICT, Report
 from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.language.sentences import tr
 
-EXIT_CODES = {"pass": 0, "unjudged": 3}
+EXIT_CODES = {"pass": 0, "incomplete": 0, "unjudged": 3}
 PENDING, NO_GRADER = 1, 3
 
 
@@ -95,6 +95,8 @@ def command(
 
     Exit code 0: all exercises passed. 1: an exercise fails or is not begun. 2: there is no such lesson. 3: some
     exercises could not be graded.
+
+    An exercise that a folder of an earlier version does not have earns no points, and fails only with --strict.
     """
     book = open_workbook(lesson)
     only = book.lesson.exercise_named(exercise).name if exercise else ""

@@ -12,6 +12,7 @@ from consensus_lab.analysis.linting import lint_file
 from consensus_lab.check.lint import Finding
 from consensus_lab.cli.terminal_lines import fitted
 from consensus_lab.grading.difference_from_library import LINES, told_in
+from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.own_tests import NOT_REFUTED
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook
@@ -25,6 +26,7 @@ VERDICTS = {
     "error": ("✗", "error", "red"),
     "skip": ("✗", "skipped", "red"),
     "unjudged": ("?", "not judged", "yellow"),
+    "absent": ("·", "not judged", "white"),
     "not begun": ("·", "not begun", "white"),
     "begun": ("·", "begun", "white"),  # one rule passes, and another one is not written yet
 }
@@ -35,15 +37,16 @@ def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
     """Print the whole report. `every`: every failure, not only the first one of each exercise."""
     yield click.style(f"{book.lesson.title}  ", bold=True) + click.style(str(book.exercise), dim=True) + "\n"
     numbers = {exercise.name: exercise.number for exercise in book.lesson.exercises}
-    pending = [name for name in report.exercises if name not in report.passed]
+    pending = [name for name in report.exercises if name not in (*report.passed, *report.absent)]
     for name, results in report.exercises.items():
         yield from exercise_lines(numbers.get(name, 0), results, every, at_length=every or name in pending[:1])
     for error in report.errors:
         yield "\n" + textwrap.indent(error, "  ")
     yield "\n  " + tr("{score:g} of {max_score:g} points", score=report.score, max_score=report.max_score)
-    yield from (f"  {line}" for line in lending(report))
+    yield from (f"  {line}" for line in (*lending(report), *report.left_out))
     yield from (f"  lint: {finding}".replace("\n", "\n  ") for finding in lint_quietly(book))
     yield from advice(book, report, numbers)
+    yield from (f"  {line}" for line in offer(book)) if report.absent else ()
     yield from ("", *report.coverage) if report.coverage else ()
 
 
@@ -69,7 +72,7 @@ def exercise_lines(number: int, results: tuple[Result, ...], every: bool, *, at_
     earned, points = sum(result.earned for result in results), sum(result.points for result in results)
     styled = click.style(f"{sign} {padded(tr(word), 10)}", fg=colour, bold=True)
     yield f"  {styled} {earned:>4g}/{points:<4g} {number} {results[0].exercise}: {results[0].title}"
-    if verdict(results) == "error" or (verdict(results) == "not begun" and not at_length):
+    if verdict(results) in ("error", "absent") or (verdict(results) == "not begun" and not at_length):
         return
     yield from (f"      {result.number} {result.name}: {result.message}" for result in results if is_remark(result))
     yield from printed_lines(results)
@@ -120,7 +123,7 @@ def advice(book: Workbook, report: Report, numbers: dict[str, int]) -> Iterator[
             "Try again: consensus-lab grade {typed}",
             typed=book.typed,
         )
-    pending = [name for name in report.exercises if name not in {*report.passed, *unjudged}]
+    pending = [name for name in report.exercises if name not in {*report.passed, *report.absent, *unjudged}]
     if pending and not report.errors:
         number = numbers.get(pending[0], 1)
         yield "  " + tr(
@@ -128,14 +131,44 @@ def advice(book: Workbook, report: Report, numbers: dict[str, int]) -> Iterator[
             number=number,
             typed=book.typed,
         )
-    elif not pending and not unjudged and book.started:
-        done = {*book.passed, *report.passed}
+    elif not pending and not unjudged and book.started and report.passed:
+        done = {*book.passed, *report.passed, *(exercise.name for exercise in book.absent)}
         left = [exercise for exercise in book.lesson.exercises if exercise.name not in done]
         following = book.lesson.following
         if left:
             yield "  " + tr("Next is exercise {number}: {question}", number=left[0].number, question=left[0].question)
+        elif following and report.absent:
+            yield "  " + tr("The next lesson: consensus-lab learn start {name}", name=following.name)
         elif following:
             yield "  " + tr("The lesson is done. The next one: consensus-lab learn start {name}", name=following.name)
+
+
+def offer(book: Workbook) -> Iterator[str]:
+    """The exercises that a copy does not have, and how to get them."""
+    yield from map(is_new, book.absent)
+    if book.absent:
+        yield tr("To add what is new, and keep your answers: consensus-lab learn add {typed}", typed=book.typed)
+
+
+def is_new(exercise: Exercise) -> str:
+    """Says that the student's file lacks this exercise."""
+    return tr(
+        "The lesson has an exercise that your file does not have: {number} {name}.",
+        number=exercise.number,
+        name=exercise.name,
+    )
+
+
+def added_lines(book: Workbook, added: tuple[Exercise, ...]) -> Iterator[str]:
+    """What `Workbook.add_absent` has done."""
+    for each in added:
+        yield tr(
+            "Exercise {number}, {name}, is at the end of {file}.",
+            number=each.number,
+            name=each.name,
+            file=book.exercise,
+        )
+    yield tr("Your answers are as they were. The earlier files are kept in {folder}.", folder=book.private / "backups")
 
 
 def own_test_lines(report: Report) -> Iterator[str]:

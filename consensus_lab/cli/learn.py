@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import example, fail, is_terminal
-from consensus_lab.cli.grade_report import say
+from consensus_lab.cli.grade_report import added_lines, offer, say
 from consensus_lab.cli.learn_session import LearnSession, converse, report_once
 from consensus_lab.cli.terminal_lines import paragraphs
 from consensus_lab.grading.lessons import course, find_lesson
@@ -99,7 +99,9 @@ def work_on(book: Workbook) -> None:
     short_help="List the lessons and your progress.",
     epilog=example("consensus-lab learn list", "consensus-lab learn list --json"),
 )
-@click.option("--json", "as_json", is_flag=True, help="Print JSON: name, title, exercises, passed and folder of each.")
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print JSON: name, title, exercises, passed, absent and folder of each."
+)
 def list_lessons(as_json: bool) -> None:
     """List the lessons, and your progress in those that you started in this folder."""
     books = [workbook_of(lesson) for lesson in course()]
@@ -108,11 +110,17 @@ def list_lessons(as_json: bool) -> None:
         return
     for book in books:
         progress = (
-            tr("{passed}/{exercises} passed", passed=len(book.passed), exercises=len(book.lesson.exercises))
+            tr(
+                "{passed}/{exercises} passed",
+                passed=len(book.passed),
+                exercises=len(book.lesson.exercises) - len(book.absent),
+            )
             if book.started
             else tr("not started here")
         )
         click.echo(f"{book.lesson.name:<24} {padded(progress, 18)} {book.lesson.title}")
+        for line in offer(book):
+            say(f"  {line}")
 
 
 def row(book: Workbook) -> dict[str, object]:
@@ -125,6 +133,7 @@ def row(book: Workbook) -> dict[str, object]:
         "title": book.lesson.title,
         "exercises": exercises,
         "passed": sorted(book.passed),
+        "absent": [exercise.name for exercise in book.absent],
         "folder": str(book.exercise.parent) if book.started else None,
     }
 
@@ -148,6 +157,25 @@ def start_lesson(lesson: str, folder: Path | None, force: bool) -> None:
     click.echo("  " + tr("Write   {exercise}", exercise=book.exercise))
     click.echo("  " + tr("Grade   consensus-lab grade {typed}", typed=book.typed))
     click.echo("  " + tr("Ask     consensus-lab learn hint {typed}", typed=book.typed))
+
+
+@command.command(
+    "add",
+    short_help="Add the exercises that your copy of a lesson does not have.",
+    epilog=example("consensus-lab learn add election", "consensus-lab learn add ."),
+)
+@click.argument("lesson")
+def add_exercises(lesson: str) -> None:
+    """Add the exercises that LESSON has got since you started it. Your answers stay as they are.
+
+    Its README, hints and tests are replaced by the present ones. A backup of each file is kept.
+    """
+    book = open_workbook(lesson)
+    if not book.started:
+        fail(tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name), 2)
+    added = book.add_absent()
+    for line in added_lines(book, added) if added else [tr("The lesson has no new exercise.")]:
+        say(line)
 
 
 @command.command(
@@ -175,6 +203,8 @@ def hint(lesson: str, named: str, every: bool) -> None:
     click.secho(
         "\n" + tr("{left} more: ask again.", left=left) if left else "\n" + tr("That was the last hint."), dim=True
     )
+    for line in offer(book) if exercise in book.absent else ():
+        say(line)
     if not_stored := book.remember():
         say(tr("Your progress is not stored: {not_stored}", not_stored=not_stored))
     if told := book.difference(exercise):
@@ -266,3 +296,5 @@ def pack_answers(lesson: str, name: str) -> None:
         "{passed} of {exercises} exercises have passed", passed=len(book.passed), exercises=len(book.lesson.exercises)
     )
     click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=done))
+    for line in offer(book):
+        say(line)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 import click
 
-from consensus_lab.cli.grade_report import exercise_lines, say
+from consensus_lab.cli.grade_report import added_lines, exercise_lines, offer, say
 from consensus_lab.cli.keyboard import Read, single_keys
 from consensus_lab.cli.terminal_lines import in_rows, paragraphs, terminal_width
 from consensus_lab.grading.findings import LOOK
@@ -35,6 +35,7 @@ class LearnSession:
     report: Report | None = None
     below: list[str] = field(default_factory=list)  # what the last key asked for
     text: bytes = b""  # of the file, when it was graded
+    news: list[str] = field(default_factory=list)  # what the last key has changed in the folder
 
     @classmethod
     def of(cls, book: Workbook) -> LearnSession:
@@ -55,6 +56,9 @@ class LearnSession:
                 )
             ]
             return
+        if self.is_absent:
+            self.report = None
+            return
         try:
             self.report = grade(self.book, only=self.exercise.name, briefly=True)
         except GraderFailed as error:
@@ -62,6 +66,11 @@ class LearnSession:
             return
         not_stored = self.book.remember_report(self.report)
         self.below = [tr("Your progress is not stored: {not_stored}", not_stored=not_stored)] if not_stored else []
+
+    @property
+    def is_absent(self) -> bool:
+        """Whether the file does not have the present exercise. It is offered, and not graded."""
+        return self.exercise in self.book.absent
 
     @property
     def is_saved(self) -> bool:
@@ -76,13 +85,16 @@ class LearnSession:
 
     def press(self, key: str, ask: Callable[[str], bool]) -> bool:
         """Handle a key. Returns whether the exercise must be graded (again)."""
-        self.below = []
+        self.below, self.news = [], []
         if key.isdecimal() and 1 <= int(key) <= len(self.book.lesson.exercises):
             return self._go_to(self.book.lesson.exercise(int(key)))
         if key == "n":
             return self._next()
         if key == "r":
             return self._reset(ask)
+        if key == "a" and (added := self.book.add_absent()):
+            self.news = list(added_lines(self.book, added))
+            return self._go_to(self.exercise if self.exercise in added else added[0])
         if key in ("\n", "\r"):
             return True
         shown = {"h": self._hints, "l": self._list, "s": self._solution, "o": self._open}.get(key)
@@ -95,8 +107,12 @@ class LearnSession:
 
     @property
     def _pending(self) -> Exercise | None:
-        """The next exercise that has not passed, in the order of the lesson; after the last one the first."""
+        """The next exercise that has not passed, in the order of the lesson; after the last one the first.
+
+        A student who goes on from an exercise that is offered does not want it, and is not led back to it.
+        """
         exercises, passed = self.book.lesson.exercises, self.book.passed
+        passed |= {exercise.name for exercise in self.book.absent if self.is_absent}
         after = [*exercises[self.exercise.number :], *exercises[: self.exercise.number]]
         return next((exercise for exercise in after if exercise.name not in passed), None)
 
@@ -143,10 +159,12 @@ class LearnSession:
             yield ""
         yield f"{self.exercise.asked}: {self.exercise.question}"
         yield ""
+        yield from [*offer(self.book), ""] if self.is_absent else ()
+        yield from [*self.news, ""] if self.news else ()
         if self.report is not None:
             results = self.report.exercises.get(self.exercise.name, ())
             yield from exercise_lines(number, results, every=False, at_length=True) if results else ()
-            yield from (f"  {error}" for error in self.report.errors)
+            yield from (f"  {line}" for line in (*self.report.errors, *self.report.left_out))
             yield ""
         yield from self._after_a_pass()
         yield from [*self.below, ""] if self.below else ()
@@ -172,7 +190,7 @@ class LearnSession:
         yield ""
 
     def _keys(self) -> Iterator[str]:
-        yield tr("save the file: grade")
+        yield tr("a add it to your file") if self.is_absent else tr("save the file: grade")
         yield tr("n next")
         yield tr("h hint")
         if self._command():

@@ -16,7 +16,7 @@ from consensus_lab.grading.reports import Result
 class Ending:
     """The result of a test whose process died, or that was never run."""
 
-    status: str  # fail or unjudged
+    status: str  # fail, unjudged or absent
     message: str
 
 
@@ -26,6 +26,7 @@ class Events:
 
     collected: list[dict[str, Any]] = field(default_factory=list)
     coverage: list[str] = field(default_factory=list)
+    left_out: list[str] = field(default_factory=list)  # a sentence for each test that cannot be run here
     files: list[str] | None = None  # the files that have tests; None if pytest did not get that far
     unloaded: dict[str, str] = field(default_factory=dict)  # by file: the line and the error that ended its import
     interrupted: str | None = None  # the test that had begun when the last log ended
@@ -39,7 +40,7 @@ class Events:
             if "collected" in event:
                 self.collected = self.collected or event["collected"]
             elif "files" in event:
-                self.files = event["files"]
+                self.files, self.left_out = event["files"], event.get("left_out", [])
             elif "unloaded" in event:
                 self.unloaded[event["unloaded"]] = event["why"]
             elif "coverage" in event:
@@ -64,6 +65,12 @@ class Events:
         """Those of the same exercise as this test."""
         exercises = {entry["id"]: entry["exercise"] for entry in self.collected}
         return [other for other in self.left if exercises[other] == exercises[test]]
+
+    @property
+    def missed_classes(self) -> set[str]:
+        """The classes that a test asked for in vain."""
+        calls = (ended.get("call", {}) for ended in self.ended.values() if not isinstance(ended, Ending))
+        return {call["no_class"] for call in calls if call.get("no_class")}
 
     def results(self, lesson: Lesson) -> Iterator[Result]:
         """Every test with its outcome, numbered as the exercises of the lesson are."""

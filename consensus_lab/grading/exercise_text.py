@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import re
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from consensus_lab.grading.parsing import parse
@@ -13,6 +13,7 @@ from consensus_lab.language.sentences import in_paragraphs
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 """A rule: recipes for ZooKeeper are `async`."""
+IMPORT = re.compile(r"^(?:from (?P<module>[\w.]+) )?import (?P<names>\([^)]*\)|[\w., *]+(?=#|\r?$))", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -42,6 +43,53 @@ def with_class_of(text: str, original: str, name: str) -> str:
         return f"{text.rstrip()}\n\n\n{shipped}"
     rest = text[here[1] :]
     return text[: here[0]] + shipped + (f"\n\n{rest}" if rest else "")
+
+
+def with_exercise_of(text: str, original: str, name: str) -> str:
+    """The same, and with what the class needs of the original: imports, and constants or helpers that it uses.
+
+    Imports go above the student's own. So a name that the student has given another meaning keeps that meaning.
+    """
+    imported = {word for found in IMPORT.finditer(text) for word in re.findall(r"\w+", found["names"])}
+    module = parse(original)
+    imports = "".join(f"{ast.unparse(node)}\n" for node in _imports_without(module, imported))
+    text = with_class_of(text, original, name)
+    start, _ = class_block(text, name) or (0, 0)
+    helpers = "".join(f"{source}\n\n\n" for source in _helpers(original, name, text))
+    above = (found for found in IMPORT.finditer(text, 0, start) if found["module"] != "__future__")
+    places = sorted((not found[0].startswith("from consensus_lab"), found.start()) for found in above)
+    if not places:
+        return text[:start] + (imports and f"{imports}\n\n") + helpers + text[start:]
+    first = places[0][1]
+    return text[:first] + imports + text[first:start] + helpers + text[start:]
+
+
+def _imports_without(module: ast.Module, known: set[str]) -> Iterator[ast.stmt]:
+    """The imports of a file, without those of these names."""
+    for node in module.body:
+        if isinstance(node, ast.Import | ast.ImportFrom) and getattr(node, "module", "") != "__future__":
+            node.names = [each for each in node.names if (each.asname or each.name).partition(".")[0] not in known]
+            yield from [node] if node.names else []
+
+
+def _helpers(original: str, name: str, text: str) -> list[str]:
+    """The definitions above a class that it uses, directly or by one another, and that `text` lacks."""
+    needed, found, lines = {name}, list[str](), original.split("\n")
+    for node in reversed(parse(original).body):
+        defined = _defined(node) & needed
+        lacking = [each for each in defined if not re.search(rf"^(class |(async )?def )?{each}\b", text, re.MULTILINE)]
+        if lacking or name in defined:
+            needed |= {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
+        if lacking:
+            first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
+            found.insert(0, "\n".join(lines[first - 1 : node.end_lineno]))
+    return found
+
+
+def _defined(node: ast.stmt) -> set[str]:
+    if isinstance(node, ast.ClassDef | Function):
+        return {node.name}
+    return {part.id for part in ast.walk(node) if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Store)}
 
 
 def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from consensus_lab.grading.borrowed import borrowed
 from consensus_lab.grading.child_process import ChildProcesses
-from consensus_lab.grading.events import Events
+from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook
@@ -28,6 +28,7 @@ from consensus_lab.scenarios.user_files import BadInput, read_text
 PLUGIN = "consensus_lab.grading.pytest_plugin"
 PATIENCE = 300.0  # seconds of processor time for a whole lesson; each test has a limit of its own
 MEMORY = 2_000.0  # megabytes that the tests may hold
+ABSENT = "not judged, and no points: the file has no exercise {exercise}"
 NO_NAME = re.compile(r"\W")  # signs that the name of a module cannot have
 
 
@@ -76,14 +77,14 @@ def grade(
     if importlib.util.find_spec("pytest") is None:
         raise GraderFailed(tr("grading needs pytest: python -m pip install 'pytest>=9'"))
     began = time.monotonic()
-    with tempfile.TemporaryDirectory(prefix="consensus-lab-") as folder:
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
         desk = Path(folder)
         files = put_tests(book, desk, tests)[own:]
         children = ChildProcesses(desk, book.exercise, lambda log: command(book, desk, log, files, options))
         events = children.run()
     if tests is not None:
         refuse_mistakes(tests, files[-1].name, events)
-    if not events.collected:
+    if not events.collected and not events.left_out:
         raise GraderFailed(
             tr(
                 "the tests of {name} could not be started: {last_line}",
@@ -91,11 +92,24 @@ def grade(
                 last_line=last_line(children.said),
             )
         )
+    excuse_absent(book, events)
     results = tuple(events.results(book.lesson))
     errors = tuple(dict.fromkeys(result.message for result in results if result.status == "error"))
     taken = round(time.monotonic() - began, 3)
-    lent = tuple(borrowed(book))
-    return Report(book.lesson.name, str(book.exercise), results, errors, taken, lent, tuple(events.coverage))
+    absent = {result.exercise for result in results if result.status == "absent"}
+    lent = tuple(name for name in borrowed(book) if name not in absent)
+    told = tuple(events.coverage), tuple(events.left_out)
+    return Report(book.lesson.name, str(book.exercise), results, errors, taken, lent, *told)
+
+
+def excuse_absent(book: Workbook, events: Events) -> None:
+    """Count the tests of exercises that the student never had as absent, and not as failed.
+
+    A test must have missed the class, too: a file can have it from an import that does not name it.
+    """
+    for name in {exercise.name for exercise in book.absent} & events.missed_classes:
+        tests = [entry["id"] for entry in events.collected if entry["exercise"] == name]
+        events.end(tests, Ending("absent", tr(ABSENT, exercise=name)))
 
 
 def put_tests(book: Workbook, desk: Path, more: Path | None) -> list[Path]:

@@ -23,8 +23,8 @@ LENT = (
 
 @dataclass(frozen=True)
 class Result:
-    """The result of one test. `status` is pass, fail, skip, error (the file could not be loaded) or unjudged (the
-    machine ended the test).
+    """The result of one test. `status` is pass, fail, skip, error (the file could not be loaded), unjudged (the
+    machine ended the test) or absent (the file does not have the exercise, as that of an earlier version).
     """
 
     id: str
@@ -51,6 +51,9 @@ class Report:
 
     `borrowed` are the exercises that the library solves instead of the student: their rule was deleted, or calls the
     library's rule.
+
+    The points of an absent exercise count in `max_score`, so nobody gains by deleting one. Those of a test that is
+    `left_out` do not: nobody could earn them on this machine.
     """
 
     lesson: str
@@ -60,6 +63,7 @@ class Report:
     execution_time: float = 0.0  # seconds
     borrowed: tuple[str, ...] = ()
     coverage: tuple[str, ...] = ()  # the coverage of the tests, if it was requested
+    left_out: tuple[str, ...] = ()  # a sentence for each test that cannot be run on this machine
 
     @property
     def score(self) -> float:
@@ -71,11 +75,20 @@ class Report:
 
     @property
     def status(self) -> str:
+        """pass, fail, error, unjudged, or incomplete: some exercises are absent, and all others have passed."""
         if self.errors:
             return "error"
         if any(result.status == "unjudged" for result in self.results):
             return "unjudged"
-        return "pass" if all(result.status == "pass" for result in self.results) else "fail"
+        statuses = {result.status for result in self.results}
+        if not statuses:
+            return "unjudged" if self.left_out else "pass"
+        return "pass" if statuses == {"pass"} else "incomplete" if statuses == {"pass", "absent"} else "fail"
+
+    @property
+    def absent(self) -> tuple[str, ...]:
+        """The exercises that the file does not have."""
+        return tuple(name for name, results in self.exercises.items() if results[0].status == "absent")
 
     @property
     def exercises(self) -> dict[str, tuple[Result, ...]]:
@@ -94,10 +107,12 @@ class Report:
         return tuple(name for name in self.exercises if name in self.borrowed and name in answered)
 
     def strict(self) -> Report:
-        """The same report without points for exercises that the library solves."""
+        """The same report without points for exercises that the library solves. An absent exercise fails."""
         return replace(self, results=tuple(map(self._owned, self.results)))
 
     def _owned(self, result: Result) -> Result:
+        if result.status == "absent":
+            return replace(result, status="fail")
         lent = result.exercise in self.borrowed and result.earned
         return replace(result, earned=0.0, status="fail", message=tr(LENT)) if lent else result
 
@@ -126,6 +141,8 @@ def own(report: Report) -> str:
             "tests": [asdict(result) for result in report.results],
             "errors": list(report.errors),
             "borrowed": list(report.borrowed),
+            "absent": list(report.absent),
+            "left_out": list(report.left_out),
             "execution_time": report.execution_time,
         }
     )
@@ -137,7 +154,7 @@ def gradescope(report: Report) -> str:
         {
             "score": report.score,
             "execution_time": report.execution_time,
-            "output": "\n".join([*report.errors, *_in_all(report), *lending(report)]),
+            "output": "\n".join([*report.errors, *_in_all(report), *lending(report), *report.left_out]),
             "output_format": "text",
             "test_output_format": "text",
             "visibility": "visible",
@@ -182,18 +199,19 @@ def junit(report: Report) -> str:
         tests=str(len(report.results)),
         failures=_count(report.results, "fail"),
         errors=_count(report.results, "error"),
-        skipped=_count(report.results, "skip"),
+        skipped=_count(report.results, "skip", "absent"),
         time=f"{report.execution_time:.3f}",
     )
-    _properties(suite, {"borrowed": ", ".join(report.lent)} if report.lent else {})
+    remarks = {"borrowed": ", ".join(report.lent), "left_out": " ".join(report.left_out)}
+    _properties(suite, {name: text for name, text in remarks.items() if text})
     for result in report.results:
         _junit_case(suite, result)
     ElementTree.indent(suites)
     return ElementTree.tostring(suites, encoding="unicode", xml_declaration=True) + "\n"
 
 
-def _count(results: Iterable[Result], status: str) -> str:
-    return str(sum(result.status == status for result in results))
+def _count(results: Iterable[Result], *statuses: str) -> str:
+    return str(sum(result.status in statuses for result in results))
 
 
 def _junit_case(suite: ElementTree.Element, result: Result) -> None:
@@ -201,7 +219,7 @@ def _junit_case(suite: ElementTree.Element, result: Result) -> None:
         suite, "testcase", classname=result.exercise, name=result.name, time=f"{result.duration:.3f}"
     )
     _properties(case, {"points": f"{result.points:g}", "earned": f"{result.earned:g}", "rubric": result.rubric})
-    verdict = {"fail": "failure", "error": "error", "skip": "skipped"}.get(result.status)
+    verdict = {"fail": "failure", "error": "error", "skip": "skipped", "absent": "skipped"}.get(result.status)
     if verdict:
         message = _printable(result.message)
         ElementTree.SubElement(case, verdict, message=message.partition("\n")[0]).text = message
@@ -237,7 +255,7 @@ def classroom(report: Report) -> str:
 
 def _classroom(report: Report, longest: int) -> str:
     states = {"pass": "pass", "error": "error", "unjudged": "error"}
-    status = {"unjudged": "error"}.get(report.status, report.status)
+    status = {"unjudged": "error", "incomplete": "fail"}.get(report.status, report.status)
     tests = [
         {
             "name": f"{result.number} {result.title} {result.name}",

@@ -1,11 +1,13 @@
-"""A student's own copy of a lesson: start it, reset it, and remember what was passed.
+"""A student's own copy of a lesson: start it, reset it, add new exercises to it, and remember what was passed.
 
 A student's text is never lost: a file is copied to .consensus-lab/backups before it is overwritten.
 """
 
 from __future__ import annotations
 
+import codecs
 import os
+import re
 import shutil
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -14,12 +16,12 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.grading.difference_from_library import told_in
-from consensus_lab.grading.exercise_text import with_class_of
+from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson, lesson_of
 from consensus_lab.grading.progress import Progress
 from consensus_lab.grading.reports import Report
 from consensus_lab.language.command_lines import shell_word
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import BadInput, python_source, read_text
 from consensus_lab.sim.trace_files import write_whole
 
 PRIVATE = ".consensus-lab"
@@ -96,6 +98,25 @@ class Workbook:
         todo = [exercise for exercise in self.lesson.exercises if exercise.name not in self.passed]
         return (todo or self.lesson.exercises[-1:])[0]
 
+    @property
+    def absent(self) -> tuple[Exercise, ...]:
+        """The exercises that this copy never had, because an earlier version of the lesson did not.
+
+        A class that was deleted or renamed is not among them, if its tests are in the folder or it has passed before.
+        """
+        try:
+            known = read_text(self.exercise, "replace") + self._tests.replace("class Test", "class ")
+        except BadInput:
+            return ()
+        had = {*re.findall(r"\w+", known), *self.passed}
+        return tuple(exercise for exercise in self.lesson.exercises if exercise.name not in had)
+
+    @property
+    def _tests(self) -> str:
+        """The student's copy of the lesson's tests. Empty for a single file."""
+        copy = self.exercise.with_name("test_exercise.py")
+        return read_text(copy, "replace") if self.exercise.name == "exercise.py" and copy.is_file() else ""
+
     def difference(self, exercise: Exercise) -> tuple[str, ...]:
         """Its first difference from the library when it was last graded, in lines."""
         return tuple(self.progress.facts.get("differences", {}).get(exercise.name, ()))
@@ -122,11 +143,40 @@ class Workbook:
             only, backup = None, self.exercise
         else:
             backup = self.back_up(self.exercise)
-        text = shipped if only is None else with_class_of(read_text(self.exercise, "replace"), shipped, only.name)
+            self.add_absent()  # else the file would get an exercise that its handout does not know
         with writing(self.exercise):
-            write_whole(self.exercise, text)
+            write_whole(self.exercise, shipped if only is None else self._with([only]))
         self.remember(passed=[] if only is None else sorted(self.passed - {only.name}))
         return backup
+
+    def add_absent(self) -> tuple[Exercise, ...]:
+        """Add the absent exercises to the file, and return them. The folder gets the handout, hints and tests that
+        know them. Every file is backed up before it changes.
+        """
+        added = self.absent
+        if not added:
+            return ()
+        folder = self.exercise.parent
+        handouts = [name for name in self.lesson.files if name != "exercise.py"] if self._tests else []
+        with writing(folder):
+            for path in _changed(self.lesson, folder):
+                if path.name in handouts:
+                    self.back_up(path)
+            self.back_up(self.exercise)
+            write_whole(self.exercise, self._with(added))
+            for name in handouts:
+                write_whole(folder / name, (self.lesson.folder / name).read_bytes())
+        return added
+
+    def _with(self, exercises: Iterable[Exercise]) -> bytes:
+        """The file with these exercises as they are shipped. The rest keeps its bytes, whatever their encoding."""
+        data = python_source(self.exercise.read_bytes())
+        mark = codecs.BOM_UTF8 if data.startswith(codecs.BOM_UTF8) else b""
+        line_end = "\r\n" if b"\r\n" in data else "\n"
+        text = data.removeprefix(mark).decode("utf-8", "surrogateescape").replace(line_end, "\n")
+        for exercise in exercises:
+            text = with_exercise_of(text, self.lesson.read("exercise.py"), exercise.name)
+        return mark + text.replace("\n", line_end).encode("utf-8", "surrogateescape")
 
     def back_up(self, path: Path) -> Path:
         """Keep a copy under a name that is free."""
