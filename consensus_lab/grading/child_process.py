@@ -55,17 +55,18 @@ class ChildProcesses:
 
     def _run_one(self) -> Ending:
         """Run one process to its end. Returns why it ended, if that was before its time."""
-        log, done, said = (self.desk / name for name in ("log", "done", "said"))
-        log.write_text("", encoding="utf-8")
+        log, stack, done, said = (self.desk / name for name in ("log", "log.stack", "done", "said"))
+        for file in (log, stack):
+            file.write_text("", encoding="utf-8")
         done.write_text("\n".join(self.events.ended), encoding="utf-8")
-        with said.open("w") as output, started([*self.command(log), f"--lab-done={done}"], output.fileno()) as process:
+        with said.open("wb") as output, started([*self.command(log), f"--lab-done={done}"], output.fileno()) as process:
             is_over = ended(process, log)
         self.said = said.read_text(encoding="utf-8", errors="replace")
         self.events.read(log.read_text(encoding="utf-8"))
         if not is_over:
             return Ending("unjudged", tr(STARVED, seconds=SILENCE))
-        if process.returncode == -getattr(signal, "SIGXCPU", 0):
-            return Ending("fail", self._stuck(Path(f"{log}.stack")))
+        if stack.stat().st_size:  # the watchdog has ended it
+            return Ending("fail", self._stuck(stack))
         return Ending("unjudged", tr(KILLED)) if process.returncode == -9 else Ending("fail", tr(EXITED))
 
     def _settle(self, test: str, ending: Ending) -> None:
@@ -79,7 +80,7 @@ class ChildProcesses:
 
     def _stuck(self, stack: Path) -> str:
         """Where the process was, in a call that does not return."""
-        frames = [FRAME.match(line) for line in stack.read_text(encoding="utf-8").splitlines()]
+        frames = [FRAME.match(line) for line in stack.read_text(encoding="utf-8", errors="replace").splitlines()]
         own = [f"{frame['rule']} ({frame['file']}, line {frame['line']})" for frame in frames if frame]
         mine = [place for place in own if f"({self.exercise}," in place]
         return tr(

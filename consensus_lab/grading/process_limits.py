@@ -1,7 +1,8 @@
 """Limits that the system sets for the process in which a student's code runs.
 
 `scenarios.time_limit` stops a loop in Python. It cannot stop a single call into C that never returns, such as
-``10**10**10``, nor a loop that fills the memory. Windows has neither limit: there the grader's patience ends them.
+``10**10**10``, nor a loop that fills the memory. Windows has no limit of processor time, so a clock stands in for it.
+Only Linux limits the memory. Elsewhere a rule can take as much as it gets in the second after which it is stopped.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import faulthandler
 import signal
 import time
+from contextlib import suppress
 from pathlib import Path
 
 try:
@@ -19,14 +21,20 @@ except ImportError:  # on Windows
 MEGABYTE = 1 << 20
 SPAN = 3
 """Seconds of processor time in one call into C after which the process is ended."""
+SPAN_BY_THE_CLOCK = 30.0
+"""The same where processor time cannot be limited. It is longer, because a busy machine lets a process wait."""
 
 
 def limit_memory(megabytes: float) -> None:
-    """Let a request for more memory raise MemoryError."""
+    """Let a request for more memory raise MemoryError, if the system allows that.
+
+    macOS refuses a limit below all that the process has mapped, and that is many gigabytes from its start.
+    """
     if resource is not None:
         _, hard = resource.getrlimit(resource.RLIMIT_DATA)
         most = int(megabytes * MEGABYTE)
-        resource.setrlimit(resource.RLIMIT_DATA, (most if hard < 0 else min(most, hard), hard))
+        with suppress(ValueError, OSError):
+            resource.setrlimit(resource.RLIMIT_DATA, (most if hard < 0 else min(most, hard), hard))
 
 
 def no_limits() -> None:
@@ -34,7 +42,8 @@ def no_limits() -> None:
     if resource is not None:
         for limit in (resource.RLIMIT_DATA, resource.RLIMIT_CPU):
             _, hard = resource.getrlimit(limit)
-            resource.setrlimit(limit, (hard, hard))
+            with suppress(ValueError, OSError):
+                resource.setrlimit(limit, (hard, hard))
 
 
 class Watchdog:
@@ -43,9 +52,9 @@ class Watchdog:
     """
 
     def __init__(self, stack: Path) -> None:
+        self._stack = stack.open("w", encoding="utf-8")
         if resource is not None:
             resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
-            self._stack = stack.open("w", encoding="utf-8")
             faulthandler.register(signal.SIGXCPU, self._stack, all_threads=False, chain=True)
 
     def renew(self) -> None:
@@ -56,9 +65,12 @@ class Watchdog:
         """Count nothing until the next `renew`."""
         self._allow(-1)
 
-    @staticmethod
-    def _allow(seconds: int) -> None:
+    def _allow(self, seconds: int) -> None:
         if resource is not None:
             _, hard = resource.getrlimit(resource.RLIMIT_CPU)
             soft = hard if seconds < 0 else seconds if hard < 0 else min(seconds, hard)
             resource.setrlimit(resource.RLIMIT_CPU, (soft, hard))
+        elif seconds < 0:  # type: ignore[unreachable]
+            faulthandler.cancel_dump_traceback_later()
+        else:  # its thread is written in C, so it runs while a call holds the interpreter
+            faulthandler.dump_traceback_later(SPAN_BY_THE_CLOCK, file=self._stack, exit=True)

@@ -11,6 +11,7 @@ import math
 import re
 import sys
 import time
+import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
@@ -25,8 +26,10 @@ from consensus_lab.grading.lessons import SOLUTIONS, WRONG
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.schedules import Adversary
+from consensus_lab.grading.servers import has_server
 from consensus_lab.kernel import Process
 from consensus_lab.language.catalogue import choose
+from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit, time_limit
 from consensus_lab.scenarios.user_files import BadInput
@@ -38,11 +41,23 @@ LEDGER = "consensus-lab-ledger"
 LIMIT = 20.0  # seconds of processor time for one test, unless its mark says otherwise; the library takes about one
 LOADING = 2.0  # seconds of processor time to import the file: fewer than process_limits.SPAN
 TIME_IS_UP = "it was not run: the time for the whole lesson was up before"
+NO_CLASS = "{file} has no class {kind}: was it renamed or deleted? {advice}"
+NO_SERVER = "Left out, which costs no points: '{test}'. It needs a real server, and on Windows that runs only in WSL."
+NO_PROGRAM = "Left out, which costs no points: '{test}'. It needs a program that is not installed."
 RESET = "'consensus-lab learn reset LESSON EXERCISE' puts it back"
+LONGEST_ON_WINDOWS = 70  # characters of a trace's name: a whole path may have only 260 there
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 
 
 # -- what a test is given --------------------------------------------------------------------------------------------
+
+
+class NoClass(AssertionError):
+    """A test asks for a class that the file does not have."""
+
+    def __init__(self, path: Path, kind: str) -> None:
+        super().__init__(tr(NO_CLASS, file=path.name, kind=kind, advice=tr(RESET)))
+        self.kind = kind
 
 
 @dataclass(frozen=True)
@@ -56,14 +71,7 @@ class Submission:
         kind = getattr(self.module, name, None)
         if isinstance(kind, type):
             return kind
-        raise AssertionError(
-            tr(
-                "{file} has no class {kind}: was it renamed or deleted? {advice}",
-                file=self.path.name,
-                kind=name,
-                advice=tr(RESET),
-            )
-        )
+        raise NoClass(self.path, name)
 
 
 @pytest.fixture
@@ -100,7 +108,9 @@ def why_it_does_not_load(path: Path) -> str:
 def trace_name(item: pytest.Item) -> str:
     """``TestCountingCoordinator::test_the_last_yes_commits`` leaves CountingCoordinator-the-last-yes-commits.trace."""
     names = [part.removeprefix("Test").removeprefix("test_") for part in item.nodeid.split("::")[1:]]
-    return re.sub(r"[^\w.]+", "-", "-".join(names).replace("_", "-")).strip("-")  # nothing a shell would take apart
+    name = re.sub(r"[^\w.]+", "-", "-".join(names).replace("_", "-")).strip("-")  # nothing a shell would take apart
+    is_too_long = is_windows() and len(name) > LONGEST_ON_WINDOWS
+    return f"{name[: LONGEST_ON_WINDOWS - 9]}-{zlib.crc32(name.encode()):08x}" if is_too_long else name
 
 
 # -- what pytest asks ------------------------------------------------------------------------------------------------
@@ -125,7 +135,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     """Also called when a conftest.py loads this module; however often, there is one ledger."""
-    given = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, available=True"
+    given = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, server=False, available=True"
     config.addinivalue_line("markers", f"points(n, {given}): the points of a test")
     if not config.pluginmanager.has_plugin(LEDGER):
         choose()
@@ -150,8 +160,17 @@ def offer_modules(folder: str | None) -> None:
 
 def is_available(item: pytest.Item) -> bool:
     """Whether the test can be run here. One that needs a program that is not installed costs no points."""
+    return not why_left_out(item)
+
+
+def why_left_out(item: pytest.Item) -> str:
+    """Why the test cannot be run here, as a sentence for the report. Empty if it can."""
     mark = item.get_closest_marker("points")
-    return mark is None or bool(mark.kwargs.get("available", True))
+    if mark is not None and mark.kwargs.get("server") and not has_server():
+        return tr(NO_SERVER, test=entry(item)["name"])
+    if mark is not None and not mark.kwargs.get("available", True):
+        return tr(NO_PROGRAM, test=entry(item)["name"])
+    return ""
 
 
 @dataclass(eq=False)  # pytest before 9.1 puts plugins into a set
@@ -166,6 +185,7 @@ class Ledger:
     earned: dict[str, float] = field(default_factory=dict)
     failed: set[str] = field(default_factory=set)  # exercises, by the id of their class
     endless: set[str] = field(default_factory=set)  # classes of which a rule did not return
+    left_out: list[str] = field(default_factory=list)  # a sentence for each test that cannot be run here
 
     def write(self, **event: Any) -> None:
         """One event, at once on disk: the grader reads it even if this process dies."""
@@ -184,11 +204,13 @@ class Ledger:
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """Select the tests of the wanted exercise that an earlier process has not run yet."""
-        self.write(files=sorted({item.path.name for item in items}))
+        files = sorted({item.path.name for item in items})
         only, done = config.getoption("lab_only", None), config.getoption("lab_done", None)
-        items[:] = [item for item in items if is_available(item)]
         if only:
             items[:] = [item for item in items if exercise_of(item) == only]
+        self.left_out = list(filter(None, map(why_left_out, items)))
+        self.write(files=files, left_out=self.left_out)
+        items[:] = filter(is_available, items)
         every = config.getoption("lab_every", None)
         counted = [item for item in items if item.path.name == every or item.get_closest_marker("points")]
         self.entries = {item.nodeid: entry(item) for item in counted}
@@ -236,6 +258,7 @@ class Ledger:
         report = yield
         report.headline = "" if call.excinfo is None else headline(call.excinfo)
         report.written = call.excinfo is None or not call.excinfo.errisinstance(NotWritten)
+        report.no_class = call.excinfo.value.kind if call.excinfo and isinstance(call.excinfo.value, NoClass) else ""
         return report
 
     def pytest_runtest_logreport(self, report: Any) -> None:
@@ -254,6 +277,7 @@ class Ledger:
             outcome=report.outcome,
             message=getattr(report, "headline", "") or dict(report.user_properties).get("remark", ""),
             written=getattr(report, "written", True),
+            no_class=getattr(report, "no_class", ""),
             printed=report.capstdout[-MOST_PRINTED:] if report.when == "call" else "",
             duration=report.duration,
             earned=self.earned.get(report.nodeid, 0.0),
@@ -264,6 +288,8 @@ class Ledger:
             self.write(coverage=list(self.reached.lines()))
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        for sentence in self.left_out:
+            terminalreporter.write_line(sentence)
         if not self.entries:
             return
         terminalreporter.section("points")
@@ -320,7 +346,8 @@ def case(item: pytest.Item) -> str:
 
 
 def first_line(documented: object) -> str:
-    return (getattr(documented, "__doc__", None) or "").strip().partition("\n")[0]
+    """The first line of a docstring. Since Python 3.14 None has one, too, which says nothing about a test."""
+    return "" if documented is None else (documented.__doc__ or "").strip().partition("\n")[0]
 
 
 def headline(excinfo: pytest.ExceptionInfo[BaseException]) -> str:

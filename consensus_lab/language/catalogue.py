@@ -5,11 +5,13 @@ The user says it with `--lang`, which sets CONSENSUS_LAB_LANG for the processes 
 
 from __future__ import annotations
 
+import locale
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import speak
 
 FOLDER = Path(__file__).parent
@@ -26,6 +28,8 @@ def languages() -> tuple[str, ...]:
 def wanted() -> str:
     """The language of the user: ``zh_CN.UTF-8`` is zh. English if there is no other."""
     said = os.environ.get(CHOSEN) or next(filter(None, map(os.environ.get, LOCALE)), "")
+    if not said and is_windows():  # it has no such variables, and most of its locales are named in English words
+        said = (locale.setlocale(locale.LC_CTYPE) or "").replace("Chinese ", "zh_")
     code = said.replace("-", "_").partition("_")[0].partition(".")[0].lower()
     return code if code.isalpha() and (FOLDER / code).is_dir() else ENGLISH
 

@@ -156,7 +156,7 @@ class TestRootedClient:
             [*product(["/app", "/team/app"], ["", "/config", "/app", "/a/app"]), ("", "/config")],
         )
 
-    @points(1, rubric="real server")
+    @points(1, rubric="real server", server=True)
     def test_you_and_kazoo_call_a_node_by_the_same_name(self, exercise):
         """you and kazoo call a node by the same name on a real server"""
         shares_root(exercise.RootedClient)

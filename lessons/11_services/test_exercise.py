@@ -92,7 +92,7 @@ class TestLastingInstance:
         """
         script(clients(exercise.LastingInstance), story)
 
-    @points(1, rubric="real server")
+    @points(1, rubric="real server", server=True)
     def test_kazoo_finds_your_server_also_after_its_session_has_expired(self, exercise):
         """kazoo finds your server on a real ZooKeeper, also after its session has expired"""
         shares_services(exercise.LastingInstance)

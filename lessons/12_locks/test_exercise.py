@@ -61,7 +61,7 @@ class TestExclusiveLock:
         """
         script(clients(exercise.ExclusiveLock), story)
 
-    @points(1, rubric="real server")
+    @points(1, rubric="real server", server=True)
     def test_your_lock_and_kazoos_exclude_each_other(self, exercise):
         """your lock and kazoo's exclude each other on a real server"""
         shares_lock(exercise.ExclusiveLock)

@@ -139,7 +139,7 @@ class TestCautiousMaster:
         """
         script(clients(exercise.CautiousMaster, 1), story)
 
-    @points(1, rubric="real server")
+    @points(1, rubric="real server", server=True)
     def test_your_master_and_kazoos_lead_in_turn(self, exercise):
         """your master and kazoo's lead in turn on a real server"""
         shares_election(exercise.CautiousMaster)

@@ -63,7 +63,7 @@ class TestFairQueue:
         """
         script(clients(exercise.FairQueue), story)
 
-    @points(1, rubric="real server")
+    @points(1, rubric="real server", server=True)
     def test_your_queue_and_kazoos_share_the_elements(self, exercise):
         """your queue and kazoo's share the elements on a real server"""
         shares_queue(exercise.FairQueue)

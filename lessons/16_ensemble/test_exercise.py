@@ -175,12 +175,12 @@ def needed(exercise):
 class TestMyEnsemble:
     """Three real servers are killed in turn while clients work. Do your rules keep every promise?"""
 
-    @points(5, rubric="real servers", programs=True)
+    @points(5, rubric="real servers", programs=True, server=True)
     def test_locks_elections_and_queues_work_while_servers_are_killed(self, exercise):
         """kazoo's lock, election and queue run on your servers: no write is lost, and no lock has two holders"""
         carried(exercise.MyEnsemble(), needed(exercise))
 
-    @points(2, rubric="real servers", programs=True, available=bool(classes()))
+    @points(2, rubric="real servers", programs=True, server=True, available=bool(classes()))
     def test_one_server_of_yours_works_beside_two_of_apaches(self, exercise):
         """your server works beside two of Apache's (only where those are installed)"""
         carried(exercise.MyEnsemble(), needed(exercise), beside_apache=True)

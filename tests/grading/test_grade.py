@@ -148,6 +148,13 @@ def test_a_class_that_was_renamed_is_missed_by_name(tiny: Lesson):
     assert report.results[2].message == f"submission.py has no class Other: was it renamed or deleted? {RESET}"
 
 
+def test_a_test_outside_a_class_is_titled_by_its_file(tiny: Lesson):
+    """Since Python 3.14 None has a docstring."""
+    more = tiny.folder / "more.py"
+    more.write_text("def test_mine(exercise):\n    pass\n", "utf-8")
+    assert graded(tiny, "return n", tests=more, own=True).results[0].title == "test_more_more.py"
+
+
 def test_a_loop_that_never_ends_costs_its_own_test_only(tiny: Lesson):
     (tiny.folder / "test_exercise.py").write_text(TESTS.replace("SECONDS", "0.2"), "utf-8")
     report = graded(tiny, "while n == 1: pass\n        return n")

@@ -11,12 +11,14 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+import pytest
 from kazoo.client import KazooClient
 
 from consensus_lab.grading.findings import Refuted, overridden_by
 from consensus_lab.grading.recipe_checks import ASKED, not_written
+from consensus_lab.grading.servers import has_server
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import KazooState, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn
@@ -26,8 +28,10 @@ from consensus_lab.zookeeper.recipes.election import Master
 from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.recipes.queues import Queue
 from consensus_lab.zookeeper.recipes.services import Instance
-from consensus_lab.zookeeper.serve.background import BackgroundServer, serving
-from consensus_lab.zookeeper.serve.service import now
+
+if TYPE_CHECKING or has_server():
+    from consensus_lab.zookeeper.serve.background import BackgroundServer, serving
+    from consensus_lab.zookeeper.serve.service import now
 
 SERVER = ("forceSync=no", "maxSessionTimeout=600000")
 SESSION = 600.0
@@ -141,8 +145,12 @@ class Student:
 def play(kind: type, question: str, story: Story, *, root: str = "") -> None:
     """Start a server, connect one client of each library, and play a story with them. The student's client sees only
     the nodes below `root`.
+
+    The mark ``points(..., server=True)`` leaves such a test out where there is no server. One without it is skipped.
     """
     __tracebackhide__ = True
+    if not has_server():
+        pytest.skip(tr("it needs a real server, and on Windows that runs only in WSL"))
 
     async def with_both(server: BackgroundServer, theirs: KazooClient) -> None:
         async with connect(f"127.0.0.1:{server.port}{root}", SESSION, name=NAME, patience=SESSION) as zk:

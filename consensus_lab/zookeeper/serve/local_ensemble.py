@@ -148,6 +148,8 @@ class LocalEnsemble:
 
     def prepare(self) -> None:
         """Write the configuration of every server. Raises BadInput for a port that is in use."""
+        import fcntl  # noqa: F401 - every server needs it: on Windows fail as `zk serve` does, before one is started
+
         sids = range(1, self.size + self.observers + 1)
         clients = [self.port + number for number in range(len(sids))]
         for port in clients:

@@ -1,10 +1,11 @@
 """Python starts with this file when its folder is in PYTHONPATH. It takes from consensus_lab what Windows lacks.
 
-Other packages keep everything: they have code of their own for Windows. Line ends and the console are not imitated.
+Other packages keep everything: they have code of their own for Windows. Paths and the console are not imitated.
 """
 
 import builtins
 import errno
+import faulthandler
 import os
 import signal
 import socket
@@ -24,9 +25,10 @@ NAMES = {
     """,
     signal: """
         ITIMER_PROF ITIMER_REAL ITIMER_VIRTUAL SIGALRM SIGCHLD SIGCONT SIGHUP SIGKILL SIGPIPE SIGQUIT SIGSTOP
-        SIGTSTP SIGUSR1 SIGUSR2 SIGWINCH alarm getitimer pause pthread_kill pthread_sigmask set_wakeup_fd
-        setitimer siginterrupt sigpending sigtimedwait sigwait
+        SIGTSTP SIGUSR1 SIGUSR2 SIGWINCH SIGXCPU alarm getitimer pause pthread_kill pthread_sigmask
+        set_wakeup_fd setitimer siginterrupt sigpending sigtimedwait sigwait
     """,
+    faulthandler: "register unregister",
     socket: "AF_UNIX SO_REUSEPORT recv_fds send_fds",
 }
 IN_NO_FILE_NAME = set('<>:"|?*')
@@ -40,7 +42,19 @@ def without_unix(module: ModuleType) -> ModuleType:
     return left
 
 
-LIMITED = {module.__name__: without_unix(module) for module in NAMES}
+class Sys(ModuleType):
+    """`sys` itself, but for the name of the system."""
+
+    platform = "win32"
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(sys, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(sys, name, value)
+
+
+LIMITED = {module.__name__: without_unix(module) for module in NAMES} | {"sys": Sys("sys")}
 import_anything = builtins.__import__
 
 

@@ -1,0 +1,131 @@
+"""A student's commands on macOS and Windows. The folders of these names simulate them."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+
+pytestmark = pytest.mark.long
+
+on_both = pytest.mark.parametrize("system", ["macos", "windows"])
+SCREEN = """
+import asyncio
+from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.opening import open_session
+
+async def step_and_save():
+    async with SteppingApp(open_session("lock.py:recipe")).run_test() as pilot:
+        await pilot.press("right", "right", "W")
+        print(pilot.app.model.session.cursor, file=open("cursor", "w"), flush=True)
+
+asyncio.run(step_and_save())
+"""
+IN_A_HURRY = "from consensus_lab.grading import process_limits\nprocess_limits.SPAN_BY_THE_CLOCK = 2.0\n"
+
+
+def python(system: str, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
+    """Run Python there. On Windows, what is printed into a pipe is in GBK, as in China."""
+    encoding = "gbk" if system == "windows" else "utf-8"
+    surroundings = os.environ | {"PYTHONPATH": str(Path(__file__).with_name(system)), "PYTHONIOENCODING": encoding}
+    return subprocess.run(
+        [sys.executable, *words], cwd=folder, env=surroundings, capture_output=True, encoding=encoding, check=False
+    )
+
+
+def lab(system: str, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
+    return python(system, folder, "-m", "consensus_lab", *words)
+
+
+def graded(system: str, folder: Path, text: str, *words: str) -> tuple[int, str, dict[str, Any]]:
+    """The exit code, the output and the report for these answers, saved with the line ends of Windows."""
+    (folder / "my answers.py").write_text(text, "utf-8", newline="\r\n")
+    done = lab(system, folder, "grade", "my answers.py", *words, "--strict", "--json", "report.json")
+    assert done.stderr == ""
+    return done.returncode, " ".join(done.stdout.split()), json.loads((folder / "report.json").read_bytes())
+
+
+@pytest.mark.parametrize(
+    ("system", "lesson", "exercise"),
+    [
+        ("windows", "00", ""),  # rules of a protocol
+        ("windows", "01", "7"),  # an adversary
+        ("windows", "07", ""),  # parts of the server
+        ("windows", "15", ""),  # its disk, and predictions
+        ("macos", "12", "1"),  # a recipe, also on a real server
+    ],
+)
+def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, exercise: str):
+    code, _, report = graded(system, tmp_path, find_lesson(lesson).read("solution.py"), exercise)
+    assert (code, report["status"], report["left_out"]) == (0, "pass", [])
+    assert report["score"] == report["max_score"] > 0
+
+
+def test_on_windows_a_test_with_a_real_server_is_left_out_and_costs_no_points(tmp_path: Path):
+    code, said, report = graded("windows", tmp_path, find_lesson("12").read("solution.py"), "1")
+    assert (code, report["status"]) == (0, "pass")
+    assert report["score"] == report["max_score"] > 0
+    assert "real server" not in report["rubric"]
+    assert "Left out, which costs no points: 'your lock and kazoo's exclude each other on a real server'" in said
+
+
+def test_on_windows_an_exercise_that_is_left_out_as_a_whole_has_not_passed(tmp_path: Path):
+    code, said, report = graded("windows", tmp_path, find_lesson("16").read("solution.py"), "MyEnsemble")
+    assert (code, report["status"], report["max_score"]) == (3, "unjudged", 0)
+    assert "WSL" in said
+
+
+@pytest.mark.parametrize("lesson", ["10", "11", "12", "13", "14", "16"])
+def test_every_test_with_a_real_server_is_marked(lesson: str):
+    marks = [line for line in find_lesson(lesson).read("test_exercise.py").splitlines() if '"real server' in line]
+    assert marks
+    assert all("server=True" in mark for mark in marks)
+
+
+def test_on_windows_a_call_that_never_returns_fails_its_exercise(tmp_path: Path):
+    rule = "    def send_request(self, *given):\n        __import__('time').sleep(1e6)\n"
+    head = '"""Lesson 00_ping"""\n' + IN_A_HURRY + find_lesson("00").read("solution.py")
+    code, said, _ = graded("windows", tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
+    assert code == 1
+    assert "calls something that does not return" in said
+
+
+def test_on_windows_a_failure_names_a_command_that_its_shells_can_read(tmp_path: Path):
+    _, said, _ = graded("windows", tmp_path, find_lesson("00").read("exercise.py"), "1")
+    assert 'consensus-lab learn hint "my answers.py" 1' in said
+
+
+@on_both
+@pytest.mark.parametrize(
+    ("command", "result"),
+    [
+        ("run two-phase-commit/commits --trace a.trace", "8 messages"),
+        ("check two-phase-commit", "6,363 distinct states"),
+        ("fuzz paxos --seeds 2", "2 seeds"),
+    ],
+)
+def test_the_commands_of_the_simulator_work(tmp_path: Path, system: str, command: str, result: str):
+    done = lab(system, tmp_path, *command.split())
+    assert (done.returncode, done.stderr) == (0, "")
+    assert result in done.stdout
+
+
+@on_both
+def test_the_screen_steps_through_a_recipe_and_saves_it(tmp_path: Path, system: str):
+    (tmp_path / "lock.py").write_text("async def recipe(zk):\n    await zk.exists('/lock')\n", "utf-8")
+    done = python(system, tmp_path, "-c", SCREEN)
+    assert done.returncode == 0, done.stderr
+    assert (tmp_path / "cursor").read_text("utf-8") == "2\n"
+    assert [file.name for file in tmp_path.glob("*.trace")] == ["lock.py-recipe-1.trace"]
+
+
+def test_on_windows_an_ensemble_says_what_to_install_and_writes_nothing(tmp_path: Path):
+    refused = lab("windows", tmp_path, "zk", "ensemble", "--data", "servers")
+    assert (refused.returncode, refused.stdout, refused.stderr.count("\n")) == (1, "", 1)
+    assert "install WSL" in refused.stderr
+    assert not list(tmp_path.iterdir())
