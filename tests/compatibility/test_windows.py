@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.compatibility.short_set import run_short_set
+from tests.zookeeper.serve.serving import serving
 
 pytestmark = pytest.mark.long
 
@@ -31,12 +32,18 @@ def test_the_screen_the_lessons_and_the_checker_work():
     run_short_set(sys.executable, WITHOUT_UNIX)
 
 
-@pytest.mark.parametrize("command", ["zk serve", "zk shell", "run multi-paxos/normal --on tcp"])
+@pytest.mark.parametrize("command", ["zk serve", "run multi-paxos/normal --on tcp"])
 def test_a_command_that_needs_unix_says_what_to_install(tmp_path: Path, command: str):
     refused = run(*command.split(), folder=tmp_path)
     assert refused.returncode == 1
     assert refused.stderr.endswith("On Windows install WSL ('wsl --install') and run it there\n")
     assert refused.stderr.count("\n") == 1
+
+
+def test_the_shell_talks_to_a_server(tmp_path: Path):
+    with serving(tmp_path / "server") as server:
+        shown = run("zk", "shell", f"127.0.0.1:{server.port}", "-c", "ls /", folder=tmp_path)
+    assert (shown.returncode, shown.stdout, shown.stderr) == (0, "[zookeeper]\n", "")
 
 
 def test_results_are_printed_in_the_encoding_of_the_output(tmp_path: Path):

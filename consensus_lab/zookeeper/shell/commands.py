@@ -10,6 +10,7 @@ from rich.text import Text
 from rich.tree import Tree
 
 from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.kernel.harmless import one_line
 from consensus_lab.zookeeper.client import (
     AddWatchMode,
     CreateMode,
@@ -39,7 +40,8 @@ class Context:
     def watch(self, event: WatchedEvent) -> None:
         """Print a watch event."""
         if self.shows_watches:
-            self.show(text.event_line(event))
+            with suppress(OSError):  # a closed pipe or a full disk: the next command that prints reports it
+                self.show(text.event_line(event))
 
     def show_stat(self, stat: Any) -> None:
         for line in text.stat_lines(stat):
@@ -82,7 +84,7 @@ async def tree(context: Context, given: Given) -> None:
     async for path, data_and_stat in walk(context.zk, given["path"] or ROOT):
         data, stat = data_and_stat
         owner = f"  owner {stat.ephemeralOwner:#x}" if stat.ephemeralOwner else ""
-        label = Text(path.rpartition("/")[2] or path)
+        label = Text(one_line(path.rpartition("/")[2] or path))
         label.append(f"  v{stat.version}{owner}  {_short(data)}".rstrip(), style="dim")
         parent = branches.get(path.rpartition("/")[0] or ROOT)
         branches[path] = parent.add(label) if parent is not None else Tree(label)

@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import shlex
 import sys
 import threading
-from collections.abc import Coroutine, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TextIO, TypeVar
 
 from rich.console import Console
+from rich.tree import Tree
 
 from consensus_lab import __version__
 from consensus_lab.kernel.bad_input import cited
+from consensus_lab.kernel.harmless import harmless
 from consensus_lab.zookeeper.client import SessionExpiredError, ZooKeeper, ZookeeperError
 from consensus_lab.zookeeper.connect.connection import NoServer, connect
 from consensus_lab.zookeeper.shell import commands, rights, text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
-from consensus_lab.zookeeper.shell.prompt import Prompt
 
 T = TypeVar("T")
 
@@ -27,6 +29,8 @@ __all__ = ["Shell", "commands", "rights"]  # importing those two fills COMMANDS
 
 LATE = 1.0
 """Seconds without a server after which the user is told."""
+COMPLETING = 2.0
+"""Seconds for which Tab waits for the server. No other key works meanwhile."""
 OWN = {
     "help [command]": "List the commands, or explain one.",
     "history": "List the commands that were given.",
@@ -42,7 +46,10 @@ OWN = {
 def history_file(environment: Mapping[str, str]) -> Path:
     """Return the path of the file with the commands of earlier shells."""
     home = environment.get("XDG_STATE_HOME") or "~/.local/state"
-    return Path(home).expanduser() / "consensus-lab" / "zk_history"
+    try:
+        return Path(home).expanduser() / "consensus-lab" / "zk_history"
+    except RuntimeError:  # a user without a home, as in some containers
+        return Path(os.devnull)
 
 
 class Shell:
@@ -58,7 +65,7 @@ class Shell:
         self.failed = False  # whether any command was refused
         self.ended = False
         self.console = Console(file=output, highlight=False, markup=False, emoji=False, soft_wrap=True)
-        self._prompt: Prompt | None = None
+        self._print: Callable[[object], None] = self._write
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
 
@@ -102,11 +109,17 @@ class Shell:
             running.cancel()
             raise
 
-    def _show(self, what: Any) -> None:
-        if self._prompt is not None and self._prompt.is_typing:
-            self._prompt.print_above(str(what))
-        else:
+    def _show(self, what: object) -> None:
+        self._print(what)
+
+    def _write(self, what: object) -> None:
+        """A pipe gets data as it is, as from zkCli. A terminal would obey control characters: they are spelled out."""
+        if isinstance(what, Tree):
             self.console.print(what)
+        else:
+            output = self.console.file
+            output.write(harmless(f"{what}\n") if output.isatty() else f"{what}\n")
+            output.flush()
 
     # -- commands ----------------------------------------------------------------------------------------------------
 
@@ -136,17 +149,17 @@ class Shell:
 
     def _refuse(self, sentence: str) -> None:
         self.failed = True
-        self.console.print(sentence)
+        self._show(sentence)
 
     def _do_help(self, name: str = "") -> None:
         known = {usage.text: told for usage, told, _ in COMMANDS.values()} | OWN
         for usage, told in sorted(known.items(), key=lambda item: item[0].lower()):
             if name in ("", usage.partition(" ")[0]):
-                self.console.print(f"{usage}\n    {told}")
+                self._show(f"{usage}\n    {told}")
 
     def _do_history(self, _: str = "") -> None:
         for number, line in enumerate(self.history):
-            self.console.print(f"{number} - {line}")
+            self._show(f"{number} - {line}")
 
     def _do_redo(self, number: str = "") -> None:
         if not number.isdecimal() or int(number) >= len(self.history) - 1:
@@ -163,7 +176,7 @@ class Shell:
         self._ask(self.context.zk.close())
 
     def _do_version(self, _: str = "") -> None:
-        self.console.print(f"consensus-lab {__version__}")
+        self._show(f"consensus-lab {__version__}")
 
     def _do_quit(self, _: str = "") -> None:
         self.ended = True
@@ -178,15 +191,31 @@ class Shell:
                 return
 
     def interact(self, history: Path) -> None:
-        """Run the commands that are typed at a prompt."""
-        with Prompt(f"zk {self.servers}", history, self._children) as self._prompt:
-            self.script(self._prompt.lines())
+        """Run the commands that are typed at a prompt. It has history and completion if the output can show them."""
+        title = f"zk {self.servers}> "
+        if not self.console.file.isatty() or self.console.is_dumb_terminal:
+            self.script(_plain_lines(title))
+            return
+        from consensus_lab.zookeeper.shell.prompt import Prompt, ShellCompleter  # scripts start faster without it
+
+        own = [usage.partition(" ")[0] for usage in OWN]
+        prompt = Prompt(title, history, ShellCompleter(own, self._children), self._write)
+        self._print = prompt.print_above
+        self.script(prompt.lines())
 
     def _children(self, path: str) -> list[str]:
-        with suppress(ZookeeperError, ValueError):
+        with suppress(ZookeeperError, NoServer, ValueError, TimeoutError):
             return self._ask(_children(self.context.zk, path))
         return []
 
 
 async def _children(zk: ZooKeeper, path: str) -> list[str]:
-    return sorted(await zk.get_children(path))
+    async with asyncio.timeout(COMPLETING):
+        return sorted(await zk.get_children(path))
+
+
+def _plain_lines(title: str) -> Iterator[str]:
+    with suppress(EOFError):
+        while True:
+            yield input(title)
+    print()

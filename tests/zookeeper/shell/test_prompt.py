@@ -44,7 +44,7 @@ def test_it_completes_remembers_and_prints_events_above_the_line(tmp_path: Path)
             glass = one.wait(lambda text: "NodeDataChanged path:/path" in text and text.rstrip().endswith("half a li"))
             assert glass.count("half a li") == 1
             one.keys("C-u", "quit", "Enter")
-            until((tmp_path / "consensus-lab" / "zk_history").exists)
+            until(lambda: (tmp_path / "consensus-lab" / "zk_history").read_text().endswith("quit\n"))
         with prompt(tmp_path / "again", servers) as again:
-            again.keys("Up", "Up")
+            again.keys("Up", "Up", "Up")
             again.wait(lambda text: "get -w /path" in text)

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
-import readline
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
+from prompt_toolkit.completion import CompleteEvent
+from prompt_toolkit.document import Document
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.zookeeper.connect import NoServer
-from consensus_lab.zookeeper.shell.prompt import Prompt
+from consensus_lab.zookeeper.shell.prompt import ShellCompleter
 from consensus_lab.zookeeper.shell.shell import Shell
 from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import serving
@@ -94,6 +99,16 @@ def test_a_removed_watch_is_told_so(shell: Told) -> None:
     assert "NodeDataChanged" not in told
 
 
+def test_an_event_for_a_closed_pipe_leaves_no_traceback(
+    shell: Told, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    shell.say("create /unread", "get -w /unread")
+    monkeypatch.setattr(shell.output, "write", Mock(side_effect=BrokenPipeError))
+    with pytest.raises(BrokenPipeError):
+        shell.say("set /unread new", "get /unread")
+    assert "a watcher failed" not in caplog.text
+
+
 def test_a_new_session_begins_where_the_old_one_was_closed(shell: Told) -> None:
     assert "Not connected" in shell.say("create -e /mine", "close", "get /mine")
     assert "Node does not exist: /mine" in shell.say("connect", "get /mine")
@@ -112,22 +127,52 @@ def test_a_server_that_does_not_answer_does_not_end_the_shell(shell: Told) -> No
     assert "zookeeper" in shell.say(f"connect {here}", "ls /")
 
 
-def test_commands_options_and_paths_are_completed(shell: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def completions(shell: Shell, line: str) -> list[str]:
+    """What Tab can make of this line."""
+    found = ShellCompleter(["quit"], shell._children).get_completions(Document(line), CompleteEvent())
+    return [line[: len(line) + each.start_position] + each.text for each in found]
+
+
+def test_commands_options_and_paths_are_completed(shell: Told) -> None:
     shell.say("create /path", "create /path/one", "create /path/other", "create /path/two")
-    prompt = Prompt("zk", tmp_path / "history", shell._children)
+    assert completions(shell, "get") == ["get ", "getAcl ", "getAllChildrenNumber ", "getEphemerals "]
+    assert completions(shell, " q") == [" quit "]
+    assert completions(shell, "help tr") == ["help tree "]
+    assert completions(shell, "create -") == ["create -s ", "create -e ", "create -c ", "create -t "]
+    assert completions(shell, "get /path/o") == ["get /path/one", "get /path/other"]
+    assert completions(shell, "get /nowhere/") == completions(shell, "get ") == []
 
-    def completions(line: str) -> list[str]:
-        monkeypatch.setattr(readline, "get_line_buffer", lambda: line)
-        found = iter(lambda: prompt.complete(line.rpartition(" ")[2], len(seen)), None)
-        seen: list[str] = []
-        for one in found:
-            seen.append(one)
-        return seen
 
-    assert completions("get") == ["get ", "getAcl ", "getAllChildrenNumber ", "getEphemerals "]
-    assert completions("create -") == ["-s ", "-e ", "-c ", "-t "]
-    assert completions("get /path/o") == ["/path/one", "/path/other"]
-    assert completions("get /nowhere/") == []
+def test_a_completed_name_with_a_space_or_a_quote_can_be_run(shell: Told) -> None:
+    shell.say("create '/my room'", """create "/my room/ada's" found""")
+    [room] = completions(shell, "get /my")
+    assert shell.say(*completions(shell, f"{room}/")) == "found\n"
+
+
+def test_completion_gives_up_on_a_server_that_does_not_answer(shell: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.zookeeper.shell.shell.COMPLETING", 0)
+    monkeypatch.setattr(type(shell.context.zk), "get_children", lambda *_: asyncio.Future())
+    assert completions(shell, "get /") == []
+
+
+def test_control_characters_reach_a_pipe_but_no_terminal(shell: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+    data = "a\tb\r\x07\x1b[2J\x9bc\nd"
+    shell.say(f"create /loud '{data}'", "create /loud/\u202ename")
+    assert shell.say("get /loud") == f"{data}\n"
+    monkeypatch.setattr(shell.output, "isatty", lambda: True)
+    assert shell.say("get /loud") == "a\tb\\x0d\\x07\\x1b[2J\\u009bc\nd\n"
+    for line in ("ls /loud", "ls -R /loud", "tree /loud", "history", "get /loud/\u202enone"):
+        told = shell.say(line)
+        assert "\\u202e" in told
+        assert not set(told) & set("\r\x07\x1b\x9b\u202e")
+
+
+@pytest.mark.long
+def test_scripts_and_lessons_start_without_prompt_toolkit() -> None:
+    modules = "consensus_lab.zookeeper.shell.shell, consensus_lab.cli.learn_session"
+    subprocess.run(
+        [sys.executable, "-c", f"import sys, {modules}; assert 'prompt_toolkit' not in sys.modules"], check=True
+    )
 
 
 def test_a_long_wait_for_a_server_is_announced(
@@ -139,7 +184,7 @@ def test_a_long_wait_for_a_server_is_announced(
     assert f"no ZooKeeper server answers yet at 127.0.0.1:{port}; Ctrl-C" in capsys.readouterr().err
 
 
-def test_at_the_prompt_output_is_printed_once_and_as_it_is(
+def test_with_the_output_in_a_pipe_the_prompt_is_a_plain_one(
     shell: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     typed = iter(["create /drawn x", "tree /drawn", "quit"])
@@ -148,7 +193,7 @@ def test_at_the_prompt_output_is_printed_once_and_as_it_is(
     shell.interact(tmp_path / "history")
     shell.ended = False
     assert shell.output.getvalue().splitlines() == ["Created /drawn", "drawn  v0  x"]
-    assert capsys.readouterr().out == "", "nothing is printed above a line that is no longer being typed"
+    assert capsys.readouterr().out == ""
 
 
 def test_servers_that_cannot_be_read_are_named() -> None:
