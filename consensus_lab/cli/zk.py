@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, nullcontext
@@ -14,6 +13,7 @@ import click
 
 from consensus_lab.cli import BROKEN, example, fail, is_terminal
 from consensus_lab.cli.arguments import OutputFile, write
+from consensus_lab.language.command_lines import shell_word
 
 MOST_CLIENTS = 1000
 BYTES_A_LINE = 32
@@ -110,7 +110,7 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
     """Type commands for a ZooKeeper server: those of Apache's zkCli, and 'tree'. 'help' lists them.
 
     Watch events are printed when they arrive. The settings for TLS and SASL are those of zkCli, in $JVMFLAGS or in a
-    file. Exit code 1: a command of a script was refused, or the user was.
+    file. Exit code 1: the login was refused, or a command of a script.
     """
     from consensus_lab.zookeeper.client import AuthFailedError
     from consensus_lab.zookeeper.connect import NoServer
@@ -297,7 +297,7 @@ def ensemble(
         started = LocalEnsemble(Path(folder).absolute(), size, observers, port, options, click.echo)
         started.prepare()
         click.echo(f"connect to  {started.connect_string}\nlogs        {started.folder}/server*/log.txt")
-        click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shlex.quote(folder)}'}")
+        click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shell_word(folder)}'}")
         click.echo(f"type        {', '.join(WORDS)}\n")
         asyncio.run(play(started))
         if trace is not None:
