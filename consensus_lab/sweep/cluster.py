@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
+from consensus_lab.kernel.extras import install_command
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.engines import AHEAD, TRIES
 from consensus_lab.sweep.tally import Tally
@@ -45,7 +46,7 @@ class Cluster:
 
     def __post_init__(self) -> None:
         if importlib.util.find_spec("distributed") is None:
-            raise BadInput("a cluster needs Dask: python -m pip install 'consensus-lab[cluster]'")
+            raise BadInput(f"a cluster needs Dask: {install_command('cluster')}")
         if self.certificates and not self.scheduler.startswith("tls://"):
             raise BadInput(f"certificates need a scheduler at tls://HOST:PORT, not {self.scheduler}")
         if self.scheduler and not self.certificates and not is_loopback(self.scheduler):

@@ -193,7 +193,7 @@ def test_a_missing_engine_is_refused_with_a_sentence(monkeypatch: pytest.MonkeyP
     with pytest.raises(ValueError, match="engine must be one of auto, python, numpy, not 'abacus'"):
         explore(counters(), engine="abacus")  # type: ignore[arg-type]
     monkeypatch.setattr(select_engine, "has_numpy", lambda: False)
-    with pytest.raises(ValueError, match="engine numpy needs numpy, which is not installed: pip install"):
+    with pytest.raises(ValueError, match=r"engine numpy needs numpy, which is not installed: .* pip install .numpy"):
         by_numpy(counters())
 
 

@@ -26,7 +26,7 @@ SEEDS = Work("seeds", common_row("two-phase-commit", "participants=2"))
 @pytest.fixture(autouse=True)
 def distributed() -> None:
     if importlib.util.find_spec("distributed") is None:
-        missing("needs dask.distributed: python -m pip install 'consensus-lab[cluster]'")
+        missing("needs dask.distributed: pip install -e '.[test]'")
 
 
 @contextmanager

@@ -17,6 +17,7 @@ from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.search import INTERRUPT, Found, Progress, Search, uncollected
 from consensus_lab.check.engine.state_space import Space
+from consensus_lab.kernel.extras import install_command
 
 Engine = Literal["auto", "python", "numpy"]
 ENGINES: tuple[str, ...] = get_args(Engine)
@@ -46,7 +47,7 @@ def refuse_unless_there(engine: str) -> None:
     if engine not in ENGINES:
         raise ValueError(f"engine must be one of {', '.join(ENGINES)}, not {engine!r}")
     if engine == "numpy" and not has_numpy():
-        raise ValueError("engine numpy needs numpy, which is not installed: pip install 'consensus-lab[fast]'")
+        raise ValueError(f"engine numpy needs numpy, which is not installed: {install_command('fast')}")
 
 
 def available_cores() -> int:

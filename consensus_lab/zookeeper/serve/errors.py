@@ -14,6 +14,8 @@ from __future__ import annotations
 
 import os
 
+from consensus_lab.kernel.extras import install_command
+
 
 class ServeError(Exception):
     """The base class of all errors in `consensus_lab.zookeeper.serve`."""
@@ -51,7 +53,7 @@ class MissingError(ServeError):
     """A package is not installed. `extra` is the extra that installs it."""
 
     def __init__(self, what: str, package: str, extra: str) -> None:
-        super().__init__(f"{what} needs the package {package}: pip install 'consensus-lab[{extra}]'")
+        super().__init__(f"{what} needs the package {package}: {install_command(extra)}")
 
 
 class BrokenError(ServeError):

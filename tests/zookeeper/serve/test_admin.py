@@ -267,6 +267,6 @@ def test_metrics_of_the_process_can_be_switched_off(tmp_path: Path) -> None:
 def test_without_the_prometheus_package_the_message_names_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "prometheus_client", None)
     monkeypatch.delitem(sys.modules, "consensus_lab.zookeeper.serve.monitoring.prometheus", raising=False)
-    needs = r"needs the package prometheus-client: pip install 'consensus-lab\[metrics\]'"
+    needs = r"needs the package prometheus-client: .* -m pip install .prometheus-client"
     with pytest.raises(MissingError, match=needs), serving(tmp_path, f"metricsProvider.className={PROMETHEUS}"):
         pass

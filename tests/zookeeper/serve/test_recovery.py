@@ -233,7 +233,7 @@ def test_snappy_data_is_unpacked_and_other_data_refused(data: bytes, noise: byte
 
 def test_without_the_snappy_package_the_message_names_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cramjam", None)
-    with pytest.raises(MissingError, match=r"needs the package cramjam: pip install 'consensus-lab\[snappy\]'"):
+    with pytest.raises(MissingError, match=r"needs the package cramjam: .* -m pip install .cramjam"):
         snappy.require()
     with pytest.raises(SnapshotError, match="it is compressed with snappy, which needs the package cramjam"):
         snappy.unpacked(snappy.HEADER)

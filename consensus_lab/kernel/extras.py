@@ -1,0 +1,25 @@
+"""Says how to install the library that an optional feature needs."""
+
+from __future__ import annotations
+
+import sys
+
+from consensus_lab.language.command_lines import shell_line
+
+NEEDED = {
+    "cluster": "distributed>=2025.1",
+    "fast": "numpy>=2",
+    "metrics": "prometheus-client>=0.21",
+    "snappy": "cramjam>=2.8",
+    "tls": "cryptography>=42",
+    "web": "textual-serve>=1.1.3",
+}
+"""For extras of pyproject.toml, the library without which their feature is refused."""
+
+
+def install_command(extra: str) -> str:
+    """The command that installs the library of this extra, for the Python that is running.
+
+    It names the library, because consensus-lab is not on PyPI, where pip would look for the extra.
+    """
+    return shell_line([sys.executable, "-m", "pip", "install", NEEDED[extra]])
