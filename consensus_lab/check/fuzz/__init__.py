@@ -3,8 +3,7 @@
 `consensus_lab.check.explore` searches all runs of a small cast, so it can prove a claim. The fuzzer tries some runs of
 a large cast: it can only refute one. Its modules, from the bottom up:
 
-- `events`, `nodes`: what can happen to a node, and what it does then. `cached_nodes` and `mutable_nodes` are two ways
-  to run nodes.
+- `events`, `nodes`: what can happen to a node, and what it does then. `cached_nodes` remembers that.
 - `check.incremental`: when a claim must be checked again.
 - `fault_profile`: which faults a seed has, and how often.
 - `simulation`, `network`, `faults`: one run.

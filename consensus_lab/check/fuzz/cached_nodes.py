@@ -1,12 +1,8 @@
 """Runs each step once and remembers it: most steps of a campaign are then a dictionary lookup.
 
 What an event does to a node depends only on the node's state and on the event, and the seeds of a small cast meet the
-same states again and again. With the default cast of Paxos six of seven steps are known after 800 seeds, and this
-engine runs 1.6 times as many seeds a second as `mutable_nodes`; for two-phase commit it is 2.5 times as many.
-
-A new step runs on a copy of the process, because the old state stays in use. Most rules touch few of a process's
-containers, so `lazy_copy` copies a container only when the rule reads it; the others are shared by many states, and are
-compared only once (see `engine.freeze`).
+same states again and again. With the default cast of Paxos six of seven steps are known after 800 seeds. In a
+replicated log with many requests most steps are new: see `is_full`.
 """
 
 from __future__ import annotations
@@ -14,30 +10,41 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Any
 
-from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_process
+from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.local_states import LocalStates, Packet
 from consensus_lab.check.engine.repeated_steps import NotDeterministic, Repeater
-from consensus_lab.check.fuzz.events import Delivery, Event, Restart, Timeout
+from consensus_lab.check.fuzz.events import Delivery, Event, Restart
 from consensus_lab.check.fuzz.nodes import Beginning, NodeEngine, NodeState, Step
 from consensus_lab.check.incremental.observed import InternedSequence
-from consensus_lab.kernel import Address, Cast, Node
-from consensus_lab.kernel.lazy_copy import completed, lazy_copy
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.sim import machine
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.coverage import watcher
 from consensus_lab.sim.machine import Armed, Disk
 
+MOST_STEPS = 400_000
+"""The size of the cache. A step takes 2 to 5 KB."""
+MOST_STEPS_THAT_DO_NOT_REPEAT = 20_000
+
 
 class CachedNodes(NodeEngine):
-    """All states met so far, each one object, with the steps from there."""
+    """Remembers the steps from each state that was met so far."""
 
     def __init__(self, cast: Cast) -> None:
         super().__init__(cast)
-        self._states: dict[Hashable, NodeState] = {}
+        self.cached_steps = self._taken_steps = 0
         self._deliveries: dict[Hashable, Delivery] = {}
         self._locals = LocalStates(cast, remembers=False) if watcher.get() is not None else None  # for coverage alone
         self._repeater = Repeater()
         self._beginning = super().begin()
+
+    @property
+    def is_full(self) -> bool:
+        """Whether to `free` these nodes and go on with new ones.
+
+        A cache that misses more than half of all steps is not worth much memory, so it is full much sooner.
+        """
+        return self.cached_steps > min(MOST_STEPS, max(MOST_STEPS_THAT_DO_NOT_REPEAT, self._taken_steps // 2))
 
     def begin(self) -> Beginning:
         return self._beginning
@@ -50,6 +57,7 @@ class CachedNodes(NodeEngine):
         return found
 
     def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+        self._taken_steps += 1
         key: object = event
         if isinstance(event, Restart):  # only a node that restarts reads its journal
             key = event, journal
@@ -62,27 +70,6 @@ class CachedNodes(NodeEngine):
             if self._locals is not None:
                 self._cover(self._locals, before, event, journal)
         return found
-
-    def _first_state(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
-        """The one state that is like this. Raises Unfreezable if its parts cannot be compared."""
-        key = (address, timers, node and (freeze_process(node.process, is_settled=True), _pending(node)))
-        found = self._states.get(key)
-        if found is None:
-            found = self._states[key] = NodeState(address, node, timers)
-        return found
-
-    def _node_to_change(self, before: NodeState) -> Node:
-        assert before.node is not None, "a node that is down handles nothing"
-        return before.node.copy(lazy_copy(before.node.process, few=0))
-
-    def _next_state(self, before: NodeState, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
-        if node is not None:
-            node.process = completed(node.process)
-        return self._first_state(before.address, node, timers)
-
-    def forget_observations(self) -> None:
-        for state in self._states.values():
-            state.observations.clear()
 
     def free(self) -> None:
         """Separate states and steps. They refer to each other in circles, which Python would take seconds to find."""
@@ -97,10 +84,3 @@ class CachedNodes(NodeEngine):
         local = locals_.find(before.address, whole, ())
         packet = Packet(event.sender, event.to, event.message) if isinstance(event, Delivery) else None
         locals_.step(local, event.choice, packet)
-
-
-def _pending(node: Node) -> Hashable:
-    """The records that are not durable yet, and the effects that wait for them."""
-    unwritten = tuple(map(freeze_message, node.unwritten))
-    held = tuple((needed - node.synced, freeze_effect(effect)) for needed, effect in node.held)
-    return unwritten, held, node.forced - node.synced

@@ -20,7 +20,6 @@ from consensus_lab.check.explore import is_interrupt
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import FaultProfile, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
-from consensus_lab.check.fuzz.mutable_nodes import MutableNodes
 from consensus_lab.check.fuzz.network import run_on_links_of
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.fuzz.simulation import Ending
@@ -30,11 +29,8 @@ from consensus_lab.sim import Pick
 
 STEPS = 400
 """The number of events in a seed before all faults are repaired."""
-MOST_CACHED_STEPS = 400_000
 MOST_ANSWERS = 2_000_000
-"""Beyond either of these the caches are emptied: a step takes about 2 KB, an answer 150 bytes."""
-STEPS_BEFORE_CHOOSING, MOST_NEW = 20_000, 0.5
-"""With this many cached steps, a campaign changes to `MutableNodes` if a larger share of all events was new."""
+"""Beyond this the caches are emptied. An answer of a claim takes 150 bytes."""
 FIRST_RUNS = 20
 """Runs without faults before the first seed: see `_learn_reads`."""
 BATCH = 50
@@ -112,8 +108,7 @@ class Campaign:
         self.steps = steps
         self.statistics = Statistics()
         self._claims = ClaimIndex(cast, cast.invariants, cast.eventually)
-        self._engine: Callable[[Cast], NodeEngine] = CachedNodes
-        self._nodes: NodeEngine = self._engine(cast)
+        self._nodes = CachedNodes(cast)
 
     def run(self, seeds: Iterable[int], tell: Callable[[Statistics], None] | None = None) -> Failure | None:
         """Run these seeds until one fails. Raises KeyboardInterrupt for Ctrl-C, also in the middle of a rule."""
@@ -167,11 +162,7 @@ class Campaign:
         return None
 
     def _play(self, seed: int, profile: FaultProfile, trail: list[Pick] | None = None) -> Ending:
-        cached = self._nodes.cached_steps
-        if cached > MOST_CACHED_STEPS or self._claims.answers > MOST_ANSWERS:
-            self._empty_caches()
-        elif cached > max(STEPS_BEFORE_CHOOSING, MOST_NEW * self.statistics.events):
-            self._engine = MutableNodes
+        if self._nodes.is_full or self._claims.answers > MOST_ANSWERS:
             self._empty_caches()
         return play(seed, self._nodes, self._claims, profile, steps=self.steps, trail=trail)
 
@@ -179,7 +170,7 @@ class Campaign:
         """Begin with new nodes. Answers depend on the numbers of their journals, so they are forgotten, too."""
         self._nodes.free()
         self._claims.rebuild()
-        self._nodes = self._engine(self.cast)
+        self._nodes = CachedNodes(self.cast)
 
 
 def play(

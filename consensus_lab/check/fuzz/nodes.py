@@ -3,8 +3,9 @@
 The kernel's `Node` runs the rule, and `NodeEngine` translates the effects. What effects and faults mean is defined by
 `sim.draft` and `sim.faults`; tests/check/fuzz/test_agreement.py compares every step with a `World`.
 
-There are two engines, `cached_nodes` and `mutable_nodes`. A run is the same with both; which is faster depends on how
-often the states of a protocol repeat. `campaign` chooses.
+A step runs on a copy of the process, because the old state stays in use. Most rules touch few of a process's
+containers, so `lazy_copy` copies a container only when the rule reads it; the others are shared by many states, and are
+compared only once (see `engine.freeze`). Equal states are one object, which lets `cached_nodes` remember steps.
 
 A node's journal is not part of its `NodeState`. A running node cannot read its disk, so the journal matters only when
 the node restarts, and two nodes that differ only in their journals can share their cached steps.
@@ -12,11 +13,10 @@ the node restarts, and two nodes that differ only in their journals can share th
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from typing import Any, NamedTuple
 
-from consensus_lab.check.engine.freeze import freeze_message
+from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_process
 from consensus_lab.check.engine.local_states import RuleRaised, ignores
 from consensus_lab.check.fuzz.events import Delivery, DiskSync, Event, NodeCrash, Request, Restart, Timeout, disk_sync
 from consensus_lab.check.incremental.observed import InternedSequence, Item, ObservedNode
@@ -35,7 +35,7 @@ from consensus_lab.kernel import (
     SetTimer,
 )
 from consensus_lab.kernel.failure import stranger
-from consensus_lab.kernel.lazy_copy import completed
+from consensus_lab.kernel.lazy_copy import completed, lazy_copy
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.append_only import Growing
@@ -51,19 +51,11 @@ class NodeState(ObservedNode):
     __slots__ = ("node", "steps", "timers", "unwritten")
 
     def __init__(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> None:
-        super().__init__(address, None)
+        super().__init__(address, node.process if node else None)
         self.steps: dict[object, Step] = {}  # see `cached_nodes`: the steps that are known
-        self.become(node, timers)
-
-    def become(self, node: Node | None, timers: frozenset[Timeout]) -> None:
-        """Change to this node, with these timers running."""
-        process = node.process if node else None
-        if process is not self.process:
-            self.process, self.recorded = process, None
         self.node = node
         self.timers = timers
         self.unwritten = len(node.unwritten) if node else 0  # records that are not durable yet
-        self.observations = {}
 
 
 class Step(NamedTuple):
@@ -89,16 +81,15 @@ class Beginning(NamedTuple):
     requests: tuple[Delivery, ...]
 
 
-class NodeEngine(ABC):
+class NodeEngine:
     """Runs the nodes of one cast."""
-
-    cached_steps = 0  # the number of steps in the cache
 
     def __init__(self, cast: Cast) -> None:
         self.cast = cast
         self.syncs = {me: disk_sync(me) for me in cast.addresses}
         self.restarts = {me: Restart(me) for me in cast.addresses}
         self._first = World.of(cast)
+        self._states: dict[Hashable, NodeState] = {}
         self._keys: dict[Hashable, int] = {}  # of records and decisions
         self._timeouts: dict[Hashable, Timeout] = {}
         self._journals = {me: InternedSequence() for me in cast.addresses}
@@ -106,27 +97,20 @@ class NodeEngine(ABC):
         self._decisions = InternedSequence().plus(first)
         self._learns_of_resets = {me for me, process in cast.processes.items() if process.hears(Disconnected)}
 
-    # -- where the two engines differ ---------------------------------------------------------------------------------
+    # -- states -------------------------------------------------------------------------------------------------------
 
-    @abstractmethod
-    def _first_state(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
-        """The state in which this node begins a run."""
+    def _state(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
+        """The one state that is like this. Raises Unfreezable if its parts cannot be compared."""
+        key = (address, timers, node and (freeze_process(node.process, is_settled=True), _pending(node)))
+        found = self._states.get(key)
+        if found is None:
+            found = self._states[key] = NodeState(address, node, timers)
+        return found
 
-    @abstractmethod
-    def _node_to_change(self, before: NodeState) -> Node:
-        """The node on which a rule may run now."""
-
-    @abstractmethod
-    def _next_state(self, before: NodeState, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
-        """The state after an event, which has led to this node."""
-
-    @abstractmethod
     def forget_observations(self) -> None:
         """Delete the cached observations of the claims: see `check.incremental.monitor`."""
-
-    @abstractmethod
-    def free(self) -> None:
-        """Free the memory of this engine, which is not used any more."""
+        for state in self._states.values():
+            state.observations.clear()
 
     # -- the beginning ------------------------------------------------------------------------------------------------
 
@@ -138,7 +122,7 @@ class NodeEngine(ABC):
         for me, machine in world.machines.items():
             own = [(self.timeout(me, armed.timer), armed.low, armed.high - armed.low) for armed in machine.timers]
             settings += own
-            states[me] = self._first_state(me, machine.node, frozenset(timeout for timeout, _, _ in own))
+            states[me] = self._state(me, machine.node, frozenset(timeout for timeout, _, _ in own))
         return Beginning(
             states,
             self._journals,
@@ -177,7 +161,8 @@ class NodeEngine(ABC):
             return self._restart(before, event, journal)
         if isinstance(event, Delivery) and ignores(before.process, event.message):
             return Step(before, (), (), (), 0, (), ())
-        node, timers = self._node_to_change(before), before.timers
+        assert before.node is not None, "a node that is down handles nothing"
+        node, timers = before.node.copy(lazy_copy(before.node.process, few=0)), before.timers
         if isinstance(event, DiskSync):
             records = node.take_records(event.only or None)
             return self._step(before, node, timers, node.durable(len(records)), records)
@@ -244,9 +229,18 @@ class NodeEngine(ABC):
                 fresh.pop(timeout, None)
             elif isinstance(effect, Decide):
                 decided.append(self._item(Decision(me, effect.value), effect.value, me))
-        after = self._next_state(before, node, frozenset(running.union(fresh)))
+        if node is not None:
+            node.process = completed(node.process)
+        after = self._state(me, node, frozenset(running.union(fresh)))
         settings = (*again.values(), *fresh.values())
         stopped = tuple(ran - after.timers)
         disk = bool(after.unwritten) - bool(unwritten)
         written = tuple([self._item(record, record) for record in records])
         return Step(after, tuple(sent), settings, stopped, disk, written, tuple(decided))
+
+
+def _pending(node: Node) -> Hashable:
+    """The records that are not durable yet, and the effects that wait for them."""
+    unwritten = tuple(map(freeze_message, node.unwritten))
+    held = tuple((needed - node.synced, freeze_effect(effect)) for needed, effect in node.held)
+    return unwritten, held, node.forced - node.synced

@@ -19,9 +19,7 @@ from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.events import disk_sync
 from consensus_lab.check.fuzz.fault_profile import CERTAIN, FaultProfile, durations
 from consensus_lab.check.fuzz.faults import INJECT
-from consensus_lab.check.fuzz.mutable_nodes import MutableNodes
 from consensus_lab.check.fuzz.network import run_on_links_of
-from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
 from consensus_lab.kernel import Address, Cast, Invariant
@@ -32,8 +30,6 @@ from consensus_lab.sim.conditions import Conditions
 
 NEVER = Uniform(1e6, 1e6)
 """Seconds until a repair, if there is none."""
-STEPS_BEFORE_CHOOSING, MOST_NEW = 500, 0.25
-"""After this many cached steps, change to `MutableNodes` if a larger share of all steps was new."""
 BATCH = 50
 """The garbage of this many runs is collected at once."""
 
@@ -86,8 +82,7 @@ class Storms:
         self._faults = [(INJECT[verb], round(rate * CERTAIN)) for verb, rate in conditions.per_step if rate]
         self._always_strikes = sum(rate for _, rate in self._faults) >= CERTAIN
         self._claims = ClaimIndex(self.cast, cast.invariants, self.cast.eventually)
-        self._nodes: NodeEngine = CachedNodes(self.cast)
-        self._steps = 0  # of all runs so far
+        self._nodes = CachedNodes(self.cast)
 
     def shortest_failure(self, runs: Iterable[tuple[int, CrashPoint | None]], steps: int) -> FailedRun | None:
         """The shortest of these runs that fails in fewer than this number of steps. None if there is none."""
@@ -122,15 +117,13 @@ class Storms:
             self._play(seed, crash, steps, trail)
         except (ClaimFailed, RuleRaised, TimeLimit, MemoryError) as error:
             return FailedRun(seed, crash, tuple(trail), error) if len(trail) < steps else None
-        finally:
-            self._steps += len(trail)
         return None
 
     def _play(self, seed: int, crash: CrashPoint | None, steps: int, trail: list[Pick]) -> None:
-        if self._nodes.cached_steps > max(STEPS_BEFORE_CHOOSING, MOST_NEW * self._steps):
+        if self._nodes.is_full:
             self._nodes.free()
             self._claims.rebuild()
-            self._nodes = MutableNodes(self.cast)
+            self._nodes = CachedNodes(self.cast)
         run = self._begin(seed, trail)
         try:
             if crash is not None:

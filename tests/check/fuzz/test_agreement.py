@@ -1,4 +1,4 @@
-"""The fuzzer runs nodes in two ways, and a `World` in a third: all three agree after every choice of a seed.
+"""The fuzzer runs nodes in one way, and a `World` in another: both agree after every choice of a seed.
 
 `tests/check/test_agreement.py` compares a `World` with the checker in the same way.
 """
@@ -16,7 +16,6 @@ from consensus_lab.check.fuzz.campaign import play
 from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
-from consensus_lab.check.fuzz.mutable_nodes import MutableNodes
 from consensus_lab.check.fuzz.network import ConnectionRun, DatagramRun
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.fuzz.simulation import Ending, Run
@@ -86,7 +85,7 @@ def _all_of(processes: Any, unwritten: Any, journals: Any, decisions: Any, count
     )
 
 
-def observed(cast: Cast, seed: int, engine: type[NodeEngine]) -> tuple[list[Pick], list[tuple[int, Any]]]:
+def observed(cast: Cast, seed: int) -> tuple[list[Pick], list[tuple[int, Any]]]:
     """A seed's choices, and the state of the run after so many of them. Every kind of fault can happen."""
     trail: list[Pick] = []
     unclaimed = cast.claiming()
@@ -94,7 +93,7 @@ def observed(cast: Cast, seed: int, engine: type[NodeEngine]) -> tuple[list[Pick
     kind = ObservedDatagrams if cast.links is Links.BAG else ObservedConnections
     run = kind(
         seed,
-        engine(unclaimed),
+        CachedNodes(unclaimed),
         ClaimIndex(unclaimed, unclaimed.invariants, unclaimed.eventually),
         profile,
         steps=STEPS,
@@ -106,13 +105,12 @@ def observed(cast: Cast, seed: int, engine: type[NodeEngine]) -> tuple[list[Pick
     return trail, run.seen
 
 
-@pytest.mark.parametrize("engine", [CachedNodes, MutableNodes])
 @pytest.mark.parametrize("name", protocols())
 @settings(max_examples=8)
 @given(seed=SEEDS)
-def test_a_run_and_a_world_agree_after_every_choice(name: str, engine: type[NodeEngine], seed: int) -> None:
+def test_a_run_and_a_world_agree_after_every_choice(name: str, seed: int) -> None:
     cast = protocol(name).cast(**({"writes": 3} if name == "zab" else {}))
-    trail, after = observed(cast, seed, engine)
+    trail, after = observed(cast, seed)
     expected = dict(after)  # the last state after so many choices
     world = World.of(cast)
     for number, pick in enumerate(trail, 1):
@@ -124,9 +122,9 @@ def test_a_run_and_a_world_agree_after_every_choice(name: str, engine: type[Node
 
 
 @pytest.mark.parametrize("name", ["paxos", "zab"])
-def test_a_seed_ends_the_same_in_both_ways(name: str) -> None:
+def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
     cast = protocol(name).cast(**({"writes": 3} if name == "zab" else {}))
-    endings = [[ending(cast, seed, engine) for seed in range(1, 9)] for engine in (CachedNodes, MutableNodes)]
+    endings = [[ending(cast, seed, engine) for seed in range(1, 9)] for engine in (CachedNodes, NodeEngine)]
     assert endings[0] == endings[1]
 
 

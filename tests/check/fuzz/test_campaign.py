@@ -103,8 +103,7 @@ def test_three_phase_commit_splits_as_soon_as_the_network_may() -> None:
 def test_a_campaign_does_not_confuse_old_and_new_journals(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("consensus_lab.check.fuzz.campaign.STEPS_BEFORE_CHOOSING", 300)
-    monkeypatch.setattr("consensus_lab.check.fuzz.campaign.MOST_NEW", 0.0)
+    monkeypatch.setattr("consensus_lab.check.fuzz.cached_nodes.MOST_STEPS", 300)
     cast = protocol("multi-paxos").cast()
     assert Campaign(cast, menu_of(cast)).run(range(1, 40)) is None
 
@@ -124,7 +123,7 @@ def test_discarded_caches_are_freed_without_the_garbage_collector(monkeypatch: p
     campaign.run(range(1, 20))
     gc.collect()
     before = remembered()
-    monkeypatch.setattr("consensus_lab.check.fuzz.campaign.MOST_CACHED_STEPS", 0)
+    monkeypatch.setattr("consensus_lab.check.fuzz.cached_nodes.MOST_STEPS", 0)
     gc.disable()
     try:
         campaign.run([1])

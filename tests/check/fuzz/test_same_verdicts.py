@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
-from consensus_lab.check.fuzz.mutable_nodes import MutableNodes
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
 from consensus_lab.kernel import Cast
@@ -23,7 +22,6 @@ pytestmark = pytest.mark.long
 
 STEPS = 120
 SEEDS = st.integers(1, 2**32)
-ENGINES: tuple[type[NodeEngine], ...] = (CachedNodes, MutableNodes)
 BUSY = {"zab": {"writes": 3}}
 WRONG = [(name, mutant.name) for name in ("paxos", "multi-paxos", "election", "zab") for mutant in bank(name)]
 
@@ -55,16 +53,14 @@ def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: Clai
 def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str) -> None:
     wrong = next(each for each in bank(name) if each.name == mutant)
     cast = protocol(name).cast(**{**BUSY.get(name, {}), **wrong.cast, wrong.role: wrong.kind})
-    for engine in ENGINES:
-        nodes, claims = engine(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
-        for seed in range(1, 4):
-            check_against_a_world(cast, seed, nodes, claims)
+    nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
+    for seed in range(1, 4):
+        check_against_a_world(cast, seed, nodes, claims)
 
 
-@pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("name", protocols())
 @settings(max_examples=4)
 @given(seed=SEEDS)
-def test_the_reference_fails_at_no_event(name: str, engine: type[NodeEngine], seed: int) -> None:
+def test_the_reference_fails_at_no_event(name: str, seed: int) -> None:
     cast = protocol(name).cast(**BUSY.get(name, {}))
-    check_against_a_world(cast, seed, engine(cast), ClaimIndex(cast, cast.invariants, cast.eventually))
+    check_against_a_world(cast, seed, CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually))
