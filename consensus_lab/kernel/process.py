@@ -190,11 +190,6 @@ def _is_all_memory(kind: Any) -> bool:
     return kind.__new__ is object.__new__ and not any(vars(base).get("__slots__") for base in kind.__mro__)
 
 
-def is_shared(value: Any) -> bool:
-    """Whether a value is known never to change, so that copies may share it."""
-    return type(value) in UNCHANGING or id(value) in _shared
-
-
 _shared: dict[int, Any] = {}
 """Values that are hashed by their content, by identity. Most states of a process hold the same messages and records."""
 MOST_SHARED = 1 << 16
