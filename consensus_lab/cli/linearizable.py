@@ -54,7 +54,8 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
     """Check whether a history of client calls is linearizable.
 
     TARGET is a file with a line for each operation, such as 'c2  25..75  read() -> 100': the client, when it called and
-    when it got the answer, the call, and the answer. Or it is a trace or a scenario of a protocol that serves clients.
+    when it got the answer, the call, and the answer. Times may have decimals. Or it is a trace or a scenario of a
+    protocol that serves clients.
 
     Exit code 0: linearizable; a valid order of a short history is printed. 1: not linearizable; the shortest part
     without a valid order is drawn. 2: invalid input. 3: inconclusive, a limit was reached.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from enum import Enum
 from typing import Any
 
@@ -19,11 +20,14 @@ class Unknown(Enum):
 
 
 UNKNOWN = Unknown.UNKNOWN
+Moment = int | Decimal
+"""A time in any unit. Moments are only compared, and that must be exact: as floats, two times of day with nanoseconds
+can be equal, and two operations that followed each other would count as concurrent."""
 
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One call of one client. `called` and `returned` are moments on one clock, as whole numbers of any unit.
+    """One call of one client. `called` and `returned` are moments on one clock.
 
     An operation that never returned may have taken effect at any moment after its call, or never; its answer is
     UNKNOWN. The answer of an operation that returned can be UNKNOWN, too, if it was not recorded.
@@ -33,8 +37,8 @@ class Operation:
     client: str
     verb: str
     arguments: tuple[Any, ...]
-    called: int
-    returned: int | None = None
+    called: Moment
+    returned: Moment | None = None
     answer: Any = UNKNOWN
 
     def __post_init__(self) -> None:

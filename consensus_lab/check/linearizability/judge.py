@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 
-from consensus_lab.check.linearizability.history import History, Operation
+from consensus_lab.check.linearizability.history import History, Moment, Operation
 from consensus_lab.check.linearizability.models import EVERYTHING, Model, refuse_changing
 from consensus_lab.check.linearizability.search import BudgetSpent, Linearization, Meter
 
@@ -37,7 +37,7 @@ class PartVerdict:
     operations: History
     ruling: HistoryRuling
     order: History = ()
-    until: int | None = None
+    until: Moment | None = None
     spent: str = ""  # the budget that was spent
 
 

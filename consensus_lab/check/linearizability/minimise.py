@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, replace
 
-from consensus_lab.check.linearizability.history import History, Operation
+from consensus_lab.check.linearizability.history import History, Moment, Operation
 from consensus_lab.check.linearizability.judge import PartVerdict
 from consensus_lab.check.linearizability.models import Model
 from consensus_lab.check.linearizability.search import BudgetSpent, Linearization, Meter
@@ -46,7 +46,7 @@ class Window:
     operations: History
     states: tuple[Hashable, ...]
     free: History = ()
-    since: int | None = None
+    since: Moment | None = None
     before: History = ()
 
     @property
@@ -90,7 +90,7 @@ def minimise(part: PartVerdict, model: Model, meter: Meter | None = None) -> Win
     return minimiser.window
 
 
-def cut_off(operations: Sequence[Operation], moment: int) -> History:
+def cut_off(operations: Sequence[Operation], moment: Moment) -> History:
     """The history up to this moment: without later calls, and as if later returns had not happened."""
     begun = (operation for operation in operations if operation.called <= moment)
     return tuple(o if o.returned is not None and o.returned <= moment else o.unanswered() for o in begun)
@@ -114,7 +114,7 @@ def begun_late(whole: Window, meter: Meter) -> Window:
     return best
 
 
-def states_at(moment: int, whole: Window, meter: Meter) -> tuple[tuple[Hashable, ...], History]:
+def states_at(moment: Moment, whole: Window, meter: Meter) -> tuple[tuple[Hashable, ...], History]:
     """All states that the object can have had, and the end of an order that leads to one of them.
 
     Empty if there are more than a few, or if finding out takes too long.
@@ -135,7 +135,7 @@ def states_at(moment: int, whole: Window, meter: Meter) -> tuple[tuple[Hashable,
     return tuple(states), tuple(earlier[index] for index in [*ending[:1], *ending[1:][-SHOWN:]])
 
 
-def since_moment(operations: Sequence[Operation], moment: int) -> History:
+def since_moment(operations: Sequence[Operation], moment: Moment) -> History:
     """The operations that were called later, and those that had not returned, which may have taken effect already."""
     under_way = (o for o in operations if o.called <= moment and (o.returned is None or o.returned > moment))
     early = (replace(operation.unanswered(), called=moment) for operation in under_way)

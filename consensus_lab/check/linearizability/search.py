@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from consensus_lab.check.engine.freeze import freeze
-from consensus_lab.check.linearizability.history import UNKNOWN, Operation
+from consensus_lab.check.linearizability.history import UNKNOWN, Moment, Operation
 from consensus_lab.check.linearizability.models import Model
 
 LOOK = 1024
@@ -162,7 +162,7 @@ class Linearization:
                 left += self._take_back() if frames else 0
 
     @property
-    def last_explained(self) -> int:
+    def last_explained(self) -> Moment:
         """The moment of the latest return that no order explains."""
         return self.events.moment[self.stuck_at]
 

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from consensus_lab.check.linearizability.history import Operation
+from consensus_lab.check.linearizability.history import Moment, Operation
 from consensus_lab.check.linearizability.minimise import Window
 from consensus_lab.kernel.notation import render
 
@@ -49,7 +49,7 @@ class Timeline:
         return max(bar.end for bar in self.bars) + 1
 
 
-def timeline(operations: Iterable[Operation], since: int | None = None, width: int = WIDTH) -> Timeline:
+def timeline(operations: Iterable[Operation], since: Moment | None = None, width: int = WIDTH) -> Timeline:
     """The geometry of a history with at least one operation. `since`: the moment of the dividing line, if there is one.
 
     If labels would make it wider than `width`, numbers replace them, and the legend explains these.
@@ -73,7 +73,7 @@ def _label(operation: Operation) -> str:
     return operation.call if operation.returned is None else str(operation)
 
 
-def _laid_out(operations: Sequence[Operation], labels: Sequence[str], since: int | None) -> Timeline:
+def _laid_out(operations: Sequence[Operation], labels: Sequence[str], since: Moment | None) -> Timeline:
     columns = _columns(operations, labels)
     names, lanes = _lanes(operations)
     bars = []
@@ -85,9 +85,9 @@ def _laid_out(operations: Sequence[Operation], labels: Sequence[str], since: int
     return Timeline(names, tuple(bars), divide)
 
 
-def _columns(operations: Sequence[Operation], labels: Sequence[str]) -> dict[int, int]:
+def _columns(operations: Sequence[Operation], labels: Sequence[str]) -> dict[Moment, int]:
     """A column for each moment: later moments are further right, and every label fits."""
-    columns: dict[int, int] = {}
+    columns: dict[Moment, int] = {}
     for moment in sorted({m for op in operations for m in (op.called, op.returned) if m is not None}):
         ending = [(op, label) for op, label in zip(operations, labels, strict=True) if op.returned == moment]
         needed = [columns.get(op.called, 0) + len(label) + ROOM for op, label in ending]
@@ -101,7 +101,7 @@ def _lanes(operations: Sequence[Operation]) -> tuple[tuple[str, ...], list[int]]
     A client gets another lane while its lane is still in use.
     """
     names: list[str] = []
-    taken: list[float] = []  # until which moment
+    taken: list[Moment | float] = []  # until which moment
     chosen = []
     for operation in operations:
         free = (i for i, name in enumerate(names) if name == operation.client and taken[i] <= operation.called)

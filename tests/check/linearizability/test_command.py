@@ -1,5 +1,6 @@
 """``consensus-lab linearizable``: what it says, draws and refuses; and its exit codes."""
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 from xml.etree import ElementTree
@@ -97,3 +98,16 @@ def test_other_files_are_refused(tmp_path: Path) -> None:
     assert shown.exit_code == 2
     assert "there is no scenario" in shown.output
     assert "a history begins with" not in shown.output, "that helps only with a file that exists"
+
+
+@pytest.mark.parametrize(("read_at", "code"), [("1700000000.000000001", 0), ("1700000000.000000002", 1)])
+def test_one_nanosecond_decides_whether_a_read_may_miss_a_write(tmp_path: Path, read_at: str, code: int) -> None:
+    text = f"a 1699999999.5..1700000000.000000001 write(1)\nb {read_at}..1700000001 read() -> None\n"
+    assert invoke(tmp_path, text, "--model", "register").exit_code == code
+
+
+def test_decimal_times_give_the_same_drawing_and_are_shown_as_written(tmp_path: Path) -> None:
+    in_thousandths = re.sub(r"(\d+)\.\.(\d*)", lambda m: "..".join(n and f"0.{n:0>3}" for n in m.groups()), STALE)
+    whole, decimal = (invoke(tmp_path, text).output for text in (STALE, in_thousandths))
+    assert "At 30 " in whole
+    assert decimal == whole.replace("At 30 ", "At 0.030 ")
