@@ -28,7 +28,8 @@ CLIENT: Address = "client"
 MOST = 100
 """The highest number of nodes in one role."""
 
-ADDRESS = re.compile(r"[A-Za-z0-9][\w.-]*")
+ADDRESS = re.compile(r"[^\W_][\w.-]*")
+"""The name of a node, in any script. It begins with a letter or a digit."""
 
 
 class Links(Enum):
@@ -83,11 +84,26 @@ class Cast:
             object.__setattr__(self, "source", source)
             object.__setattr__(self, "parameters", {**arguments, **self.parameters})
         refuse_unless(bool(self.processes), "a cast needs at least one node")
-        for address in self.processes:
-            fits = address != CLIENT and ADDRESS.fullmatch(address) is not None
+        for address, process in self.processes.items():
+            fits = isinstance(address, str) and address != CLIENT and ADDRESS.fullmatch(address) is not None
             refuse_unless(
                 fits, f"a node cannot be called {address!r}: a name of letters, digits, . _ -; not {CLIENT!r}"
             )
+            if not isinstance(process, Process):
+                raise ValueError(
+                    f"the node {address} must be an object of a Process class, as in Server(), not {process!r}"
+                )
+        self._refuse_bad_requests()
+        for name, claims in (("invariants", self.invariants), ("eventually", self.eventually)):
+            fits = isinstance(claims, Collection) and all(isinstance(claim, Invariant) for claim in claims)
+            refuse_unless(fits, f"{name} must be a tuple of functions with @invariant, as in {name}=(agreement,)")
+
+    def _refuse_bad_requests(self) -> None:
+        for request in self.requests:
+            if not isinstance(request, tuple | list) or len(request) != 2:
+                raise ValueError(f"requests must be pairs of a node and a message, and {request!r} is none")
+            if not isinstance(request[0], str) or request[0] not in self.processes:
+                raise ValueError(f"a request goes to {request[0]!r}, but the nodes are {', '.join(self.processes)}")
 
     @property
     def addresses(self) -> tuple[Address, ...]:
