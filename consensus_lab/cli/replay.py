@@ -26,18 +26,20 @@ def command(trace: str, quiet: bool) -> None:
 
     TRACE can also be a scenario. It is run once and then repeated.
 
-    Exit code 0: the run is the same as the recorded one, and every invariant holds at the end. 1: the run differs, or
-    an invariant is violated. 2: invalid input.
+    Exit code 0: the run is the same as the recorded one, and every invariant holds at the end. 1: the run differs or
+    fails, or an invariant is violated. 2: invalid input.
     """
     try:
-        record, cast = recorded(trace)
+        record, cast, failure = recorded(trace)
         replayed = replay(record, cast)
     except CannotStart as error:
         fail(f"{trace}: {error}")
     if not quiet:
         print_steps(replayed.trace, record.captions)
     end = replayed.trace[-1].world if replayed.trace else replayed.start
-    print_result(end, replayed.trace, replayed.violations())
+    print_result(replayed.start, replayed.trace, replayed.violations())
+    if failure:
+        fail(failure)
     if replayed.diverged:
         fail(f"{trace}, {replayed.diverged}")
     if replayed.change:
@@ -46,9 +48,9 @@ def command(trace: str, quiet: bool) -> None:
         fail(f"an invariant is violated at the end: {'; '.join(map(str, end.violations()))}")
 
 
-def recorded(target: str) -> tuple[Record, Cast]:
-    """The steps of a trace, or of a run of anything else. Raises BadInput."""
+def recorded(target: str) -> tuple[Record, Cast, str | None]:
+    """The steps of a trace, or of a run of anything else, and the reason if that run failed. Raises BadInput."""
     if target.endswith(".trace") or is_trace(target):
-        return load_trace(Path(target))
+        return *load_trace(Path(target)), None
     performance = scenario_of(target).perform()
-    return read(performance.text()), performance.scenario.cast
+    return read(performance.text()), performance.scenario.cast, performance.failure

@@ -11,9 +11,9 @@ import click
 from consensus_lab.kernel import Violation
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.language.line_breaks import is_wide, lines
+from consensus_lab.language.line_breaks import columns, is_wide, lines
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.costs import measure
+from consensus_lab.scenarios.costs import measure, with_the_start
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.coverage import LEGEND, Coverage
 
@@ -39,14 +39,15 @@ def _wrapped(text: str, indent: str) -> str:
     return textwrap.fill(text, width, initial_indent=indent, subsequent_indent=indent)
 
 
-def print_result(world: World, steps: Sequence[WorldStep], violations: Iterable[Violation]) -> None:
+def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[Violation]) -> None:
     """Print what each node decided, which invariants held, and the cost. `violations` come in order of time."""
+    world = steps[-1].world if steps else start
     click.echo()
     for address in world.cast.addresses:
         decided = list(dict.fromkeys(render(d.value) for d in world.decisions if d.node == address))
         condition = "" if world.machines[address].up else f"  ({tr('down')})"
         said = tr("decided {values}", values=tr(", then ").join(decided)) if decided else tr("undecided")
-        click.echo(f"  {address:<12} {said}{condition}")
+        click.echo(f"  {address}{' ' * (12 - columns(address))} {said}{condition}")
     click.echo()
     refuted: dict[str, str] = {}
     for violation in violations:
@@ -54,12 +55,15 @@ def print_result(world: World, steps: Sequence[WorldStep], violations: Iterable[
     for claim in world.cast.invariants:
         witness = refuted.get(claim.name)
         click.echo(f"  ✓ {claim.in_words}" if witness is None else f"  ✗ {claim.in_words}: {translated(witness)}")
-    click.echo(f"\n  {measure(steps)}")
+    click.echo(f"\n  {with_the_start(measure(steps), start)}")
 
 
 def list_violations(violations: Iterable[tuple[int, object]]) -> str:
     """Each violation, with the step after which it first appeared."""
-    return "; ".join(f"after step {index + 1}: {violation}" for index, violation in violations)
+    return "; ".join(
+        f"after step {index + 1}: {violation}" if index >= 0 else f"before the first step: {violation}"
+        for index, violation in violations
+    )
 
 
 def print_coverage(coverage: Coverage) -> None:

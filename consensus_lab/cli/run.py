@@ -110,7 +110,7 @@ def command(
         print_steps(performance.trace, performance.captions)
     write_outputs(performance, trace_file, json_file)
     refuse_bad_script(performance)
-    print_result(performance.end, performance.trace, (violation for _, violation in performance.violations))
+    print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))
     if interrupted:
         fail(interrupted, INTERRUPTED)
     if coverage:

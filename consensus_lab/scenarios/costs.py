@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from consensus_lab.kernel import Address, Cast, Cost, Decide, Effect, Force, Process, Send
+from consensus_lab.kernel import Address, Cast, Cost, Decide, Effect, Force, Node, Process, Send, Start
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.pickers import Seeded, play
@@ -75,6 +75,18 @@ def measure(steps: Iterable[WorldStep]) -> Cost:
         delays=max((depth for _, depth in decided_at(steps)), default=0),
         round_trips=deepest(steps[-1].world) // 2 if steps else 0,
     )
+
+
+def with_the_start(cost: Cost, start: World) -> Cost:
+    """A cost, plus what the nodes of this first world sent and forced upon Start, which is no step."""
+    sent = sum(envelope.to != envelope.sender for envelope in start.network.flight)
+    waiting = [
+        me for me, machine in start.machines.items() if machine.node and machine.node.forced > machine.node.synced
+    ]
+    # A node does not remember which of its records were forced and which only appended, so its rule runs again.
+    asked = (effect for me in waiting for effect in Node(me, start.cast.fresh(me)).handle(me, Start())[0])
+    forced = sum(isinstance(effect, Force) for effect in asked)
+    return cost._replace(messages=cost.messages + sent, forced=cost.forced + forced)
 
 
 def measure_since(begun: Callable[[Process], bool], steps: Iterable[WorldStep]) -> Cost:

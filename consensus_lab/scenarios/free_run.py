@@ -21,11 +21,11 @@ def free_run(name: str, cast: Cast) -> Scenario:
 
 
 def _run(stage: Stage) -> None:
-    while len(stage.steps) < MOST_STEPS and not is_finished(stage.world, stage.picker):
-        before = len(stage.steps)
-        stage.run(steps=1)
-        if len(stage.steps) == before:
+    while not is_finished(stage.world, stage.picker) and stage.picker.pick(stage.world) is not None:
+        if len(stage.steps) >= MOST_STEPS:
+            stage.cut_short()
             return
+        stage.run(steps=1)
 
 
 def is_finished(world: World, picker: Picker) -> bool:

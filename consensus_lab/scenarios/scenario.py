@@ -124,7 +124,7 @@ class Performance:
     start: World
     trace: WorldTrace
     captions: Mapping[int, list[str]]  # sentences, by the index of the step that they stand before
-    violations: tuple[tuple[int, Violation], ...]  # (index of the step after which it was first so, what)
+    violations: tuple[tuple[int, Violation], ...]  # (index of the first step that led to it, or -1; what)
     announced: frozenset[str]  # the names of invariants that the script expects to be violated
     header: Header
     failure: str | None = None  # why the script could not be performed to its end

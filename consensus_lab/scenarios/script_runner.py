@@ -53,9 +53,10 @@ class Stage:
         self.steps: list[WorldStep] = []
         self.captions: dict[int, list[str]] = {}
         self.polls: dict[int, Poll] = {}  # by the number of steps before them
-        self.violations: list[tuple[int, Violation]] = []  # (index of the step after which it was first seen, what)
+        self.violations: list[tuple[int, Violation]] = []  # (index of the first step that led to it, or -1; what)
         self.announced: set[str] = set()  # invariants that the script expects to be violated
         self._checker = ClaimChecker(self.cast)
+        self._judge()
 
     @property
     def trace(self) -> WorldTrace:
@@ -64,6 +65,11 @@ class Stage:
     def say(self, sentence: str) -> None:
         """Add narration before the next step."""
         self.captions.setdefault(len(self.steps), []).append(sentence)
+
+    def cut_short(self) -> None:
+        """Say that a run without a script ends here, although more could happen."""
+        taken = len(self.steps)
+        self.say(f"It has not ended after {taken} steps. For more, write a story with the line 'run COUNT'.")
 
     def ask(self, poll: Poll | str) -> None:
         """Ask the audience before the next step."""
@@ -126,8 +132,12 @@ class Stage:
         for taken in watched(self.world, [step]):
             self.steps.append(taken)
         self.world = step.world
+        self._judge()
+
+    def _judge(self) -> None:
+        """Note the invariants that this world is the first to violate."""
         known = {violation.invariant.name for _, violation in self.violations}
         fresh = (
-            violation for violation in self._checker.violations(step.world) if violation.invariant.name not in known
+            violation for violation in self._checker.violations(self.world) if violation.invariant.name not in known
         )
         self.violations += [(len(self.steps) - 1, violation) for violation in fresh]

@@ -15,7 +15,7 @@ from consensus_lab.kernel import Cost, Violation
 from consensus_lab.kernel.trace import Line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name
+from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name, with_the_start
 from consensus_lab.scenarios.polls import Poll
 from consensus_lab.scenarios.replay import change_in
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
@@ -125,7 +125,8 @@ class Session:
             known.append((messages + messages_by_name((step,)).total(), forced + forced_by_node((step,)).total()))
         messages, forced = known[self.cursor]
         depth = deepest(self.world)
-        return Cost(messages=messages, forced=forced, delays=depth, round_trips=depth // 2)
+        cost = Cost(messages=messages, forced=forced, delays=depth, round_trips=depth // 2)
+        return with_the_start(cost, self.world_at(0))
 
     def violations_at(self, cursor: int) -> tuple[Violation, ...]:
         """The invariants that are violated after this number of steps."""
