@@ -19,14 +19,16 @@ from consensus_lab.check.fuzz import MENU, Campaign, Failure, Finding, Statistic
 from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.check.fuzz.report import searched
+from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement, Story
-from consensus_lab.cli import BROKEN, begun, example, fail, is_terminal
+from consensus_lab.cli import BROKEN, begun, example, fail
 from consensus_lab.cli.arguments import SEED, Seconds, Target
 from consensus_lab.cli.lint import refuse_nondeterministic
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
-from consensus_lab.kernel import Cast
+from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.trace import BadText, read_parameters
-from consensus_lab.language.sentences import in_clauses
+from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
@@ -39,10 +41,11 @@ from consensus_lab.sweep.kinds import common_row
 from consensus_lab.sweep.tally import Row
 
 UNDECIDED = 3
-EVERY = 0.1  # seconds between two updates of the progress bar
 QUIETLY = 10  # seconds between two lines of progress without a terminal
 MANY = 5_000  # from this many seeds on, it pays to start more processes
 SEARCH = 30  # time limit in seconds of the search for the shortest run
+NO_RULE_RAISES = Invariant("RULES", "no rule raises an exception", lambda view: None)
+"""Every search stops at a rule that raises. This is its claim if the cast has none."""
 
 
 class Spent(Exception):
@@ -118,7 +121,7 @@ def command(
         command = again(target, finding.seed, cast=parameters, faults=faults, steps=steps)
         click.echo(in_clauses(f"This seed again: {command}"))
         if shortest:
-            tell_shortest(cast, finding)
+            tell_shortest(cast, failure, finding)
         sys.exit(BROKEN)
     sys.exit(conclude(campaign, len(numbers), stopped))
 
@@ -197,30 +200,17 @@ def played(
 def progress(total: int) -> Iterator[Callable[[Statistics], None]]:
     """A function that shows the progress: as a bar on a terminal, else as a line every few seconds."""
     last = time.monotonic()
-    if not is_terminal(sys.stderr):
+    with ProgressLine(total) as bar:
 
-        def line(statistics: Statistics) -> None:
+        def show(statistics: Statistics) -> None:
             nonlocal last
-            if time.monotonic() - last >= QUIETLY:
+            if bar.due:
+                bar.show(figures(statistics), statistics.runs)
+            elif not bar.visible and time.monotonic() - last >= QUIETLY:
                 last = time.monotonic()
                 click.echo(in_clauses(f"{statistics.runs:,} of {total:,} seeds, {figures(statistics)}"), err=True)
 
-        yield line
-        return
-    from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-
-    columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn(), TextColumn("{task.description}"))
-    with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
-        task = bar.add_task("", total=total)
-
-        def move(statistics: Statistics) -> None:
-            nonlocal last
-            if time.monotonic() - last >= EVERY:
-                last = time.monotonic()
-                bar.update(task, completed=statistics.runs, description=figures(statistics))
-
-        yield move
+        yield show
 
 
 def figures(statistics: Statistics) -> str:
@@ -237,7 +227,8 @@ def tell(finding: Finding, statistics: Statistics) -> None:
     heading, _, rest = in_clauses(str(finding)).partition("\n")
     click.secho(heading, fg="red", bold=True)
     click.echo(rest)
-    click.echo(in_clauses(f"  before:   {count(statistics.runs, 'seed')} survived; {figures(statistics)}"))
+    if statistics.runs:
+        click.echo(in_clauses(f"  before:   {count(statistics.runs, 'seed')} survived; {figures(statistics)}"))
     click.echo(in_clauses(told(finding.story, finding.name)))
 
 
@@ -258,10 +249,13 @@ def told(story: Story, name: str) -> str:
         filing.reset(before)
 
 
-def tell_shortest(cast: Cast, finding: Finding) -> None:
+def tell_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
     """Search for a shorter run with the same faults, and print it."""
+    if isinstance(failure.error, ClaimFailed) and failure.error.repaired is not None:
+        click.echo("\n" + tr("--shortest searches for a violated invariant; this run failed a claim about its end."))
+        return
     click.echo(in_clauses("\nSearching for the shortest failing run with at most these faults and timeouts ..."))
-    verdict = searched(cast, finding, SEARCH).judge(Always(cast.invariants))
+    verdict = searched(cast, finding, SEARCH).judge(Always(cast.invariants or (NO_RULE_RAISES,)))
     click.secho(in_clauses(verdict.finding), bold=True)
     if verdict.story:
         click.echo(in_clauses(told(verdict.story, f"{finding.name}-shortest")))
@@ -283,7 +277,7 @@ def conclude(campaign: Campaign | ParallelCampaign, wanted: int, stopped: str | 
 def details(campaign: Campaign | ParallelCampaign, stopped: str | None) -> Iterator[tuple[str, str]]:
     """What was checked, and what happened."""
     statistics, cast = campaign.statistics, campaign.cast
-    yield "always", ", ".join(claim.name for claim in cast.invariants)
+    yield "always", ", ".join(claim.name for claim in cast.invariants) or "nothing is checked"
     yield "at last", ", ".join(claim.name for claim in cast.eventually) or "nothing is checked"
     yield "played", f"{statistics.events:,} events, {figures(statistics)}"
     yield (
@@ -304,6 +298,8 @@ def weaknesses(campaign: Campaign | ParallelCampaign) -> list[str]:
     never = [kind for kind in campaign.menu if not statistics.drawn[kind] and kind not in missed]
     sentences = [f"{', '.join(missed)} never struck"] if missed else []
     sentences += [f"{', '.join(never)} was never on"] if never else []
+    if not campaign.cast.invariants and not campaign.cast.eventually:
+        sentences.append("the cast claims nothing, so only a rule that raises can fail a seed")
     if not statistics.decisions:
         return [*sentences, "no node ever decided, so little was tested"]
     few = statistics.deciding < statistics.runs / 2

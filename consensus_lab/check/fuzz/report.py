@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from consensus_lab.check.claims import Always
+from consensus_lab.check.engine.bounds import count
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.repeated_steps import ADVICE
 from consensus_lab.check.explore import Exploration, explore
@@ -64,7 +65,11 @@ class Finding:
     @property
     def _shrunk(self) -> str:
         left = len(self.story.trace)
-        return f"from {self.original:,} choices to {left:,}" if left < self.original else f"no: {left:,} choices"
+        return (
+            f"from {count(self.original, 'choice')} to {left:,}"
+            if left < self.original
+            else f"no: {count(left, 'choice')}"
+        )
 
 
 def searched(cast: Cast, finding: Finding, seconds: float) -> Exploration:
