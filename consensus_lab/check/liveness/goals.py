@@ -13,10 +13,11 @@ MOST_STEPS = 1_000
 def deciders(cast: Cast) -> frozenset[Address]:
     """The nodes that decide in runs without faults; all nodes if a rule raises in one."""
     try:
-        ends = [play(World.of(cast), Seeded(seed), steps=MOST_STEPS)[-1:] for seed in SEEDS]
+        start = World.of(cast)
+        ends = [step.world for seed in SEEDS for step in play(start, Seeded(seed), steps=MOST_STEPS)[-1:]]
     except RuleFailed:
         return frozenset(cast.addresses)
-    return frozenset(decision.node for end in ends for step in end for decision in step.world.decisions)
+    return frozenset(decision.node for world in (start, *ends) for decision in world.decisions)
 
 
 def everyone_decides(cast: Cast) -> Invariant:
@@ -29,4 +30,7 @@ def everyone_decides(cast: Cast) -> Invariant:
         waiting = (players & view.processes.keys()) - {decision.node for decision in view.decisions}
         return f"{min(waiting)} is undecided" if waiting else None
 
-    return Invariant("DECIDED", "every node that is up has decided", check)
+    among = (
+        "" if len(players) == len(cast.addresses) else f"of {', '.join(me for me in cast.addresses if me in players)}, "
+    )
+    return Invariant("DECIDED", f"{among}every node that is up has decided", check)
