@@ -26,8 +26,21 @@ def command(what: tuple[str, ...]) -> None:
     PROTOCOL is a protocol of your own as FILE.py, a class as FILE.py:CLASS, or a story or trace of it. It
     gets a row of its own.
 
-    Exit code 0: success. 1: a decision without faults cost more or less than the textbook says. 2: invalid input.
+    Exit code 0: success. 1: a decision without faults cost more or less than the textbook says, or a rule
+    raised an exception. 2: invalid input.
     """
+    from consensus_lab.scenarios.time_limit import rule_limit
+    from consensus_lab.sim import RuleFailed
+
+    try:
+        with rule_limit():
+            compare(what)
+    except RuleFailed as error:
+        fail(str(error))
+
+
+def compare(what: tuple[str, ...]) -> None:
+    """Print a table for each script. Raises RuleFailed if a rule raises or never ends."""
     from consensus_lab.scenarios.contrast import is_own, load_contrast, own_player, perform, rows, shipped
     from consensus_lab.scenarios.contrast.result import HEADINGS, Result
     from consensus_lab.scenarios.script import ScriptError

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from consensus_lab.check.liveness.goals import deciders
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.typed_text import key_of
 from consensus_lab.scenarios.catalogue import protocol
@@ -31,12 +32,14 @@ def own_player(target: str) -> Player:
     for player in PLAYERS:
         if player.name == cast.protocol and not cast.source:
             return replace(player, name=target, cast=_with_classes_of(cast, player.cast))
+    silent = frozenset(cast.addresses) - (deciders(cast) or frozenset(cast.addresses))
+    player = Player(target, cast, None, lambda value: True, None, "", cast.addresses[0], never_decide=silent)
     if not cast.requests:
-        return Player(target, cast, None, lambda value: True, None, "", cast.addresses[0])
+        return player
     to, request = cast.requests[0]
     alone = replace(cast, requests=())
     leads = any(process.leads for process in settled(alone).processes.values())
-    return Player(target, alone, request, lambda value: True, None, "", None if leads else to)
+    return replace(player, cast=alone, request=request, leader=None if leads else to)
 
 
 def _with_classes_of(cast: Cast, usual: Cast) -> Cast:

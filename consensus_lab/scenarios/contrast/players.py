@@ -21,6 +21,7 @@ from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.costs import write_cost
 from consensus_lab.protocols.zab.messages import Txn, WriteRequest, ZabState
 from consensus_lab.scenarios.costs import afresh, settled
+from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import World
 
 SERVERS = 3
@@ -42,16 +43,22 @@ class Player:
     source: str
     leader: Address | None = None  # None: the node whose `leads` is true
     holds: Callable[[Any], bool] = lambda process: False  # whether a node received the outcome by a snapshot
+    never_decide: frozenset[Address] = frozenset()  # nodes that do not decide even without faults, so none is blocked
 
     def start(self) -> World:
-        """A world with a leader, no requests yet, and no messages in flight."""
+        """A world with a leader, no requests yet, and no messages in flight. Without a request, the first world."""
+        if self.request is None:
+            return World.of(self.cast)
         return settled(self.cast) if self.leader is None else afresh(replace(World.of(self.cast), requests=()))
 
     def leader_in(self, world: World) -> Address:
-        """The leader in this world."""
+        """The leader in this world. Raises Unmet if no node leads."""
         if self.leader is not None:
             return self.leader
-        return next(me for me, process in world.processes.items() if process.leads)
+        for me, process in world.processes.items():
+            if process.leads:
+                return me
+        raise Unmet(f"with {self.name} no leader is elected")
 
 
 PLAYERS = (

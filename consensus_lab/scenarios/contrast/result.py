@@ -10,7 +10,7 @@ from consensus_lab.kernel import Address, Cost, Violation
 from consensus_lab.protocols.commitment import Abort, Commit
 from consensus_lab.scenarios.contrast.players import PLAYERS, Player
 from consensus_lab.scenarios.contrast.script import ContrastScript, Performance
-from consensus_lab.scenarios.costs import measure
+from consensus_lab.scenarios.costs import measure, with_the_start
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import Submit, World
@@ -20,7 +20,7 @@ HEADINGS = ("Protocol", "Decided", "Blocked", "Down", "Broken", "Messages", "Del
 
 @dataclass(frozen=True)
 class Result:
-    """The end of one run. `cost` counts from the request on.
+    """The end of one run. `cost` counts from the request on, or from the start if there is none.
 
     Without faults it counts until no message is outstanding. With faults it counts until the last node knows the
     outcome, because nodes that are blocked go on asking for ever.
@@ -68,12 +68,13 @@ def listed(nodes: Any) -> str:
 
 def perform(script: ContrastScript, player: Player) -> Result:
     """Run a script on one protocol. Raises ScriptError, with the line, if something that it waits for never happens."""
-    performance = Performance(player)
-    for number, beat in script.beats:
-        try:
+    number = script.beats[0][0]
+    try:
+        performance = Performance(player)
+        for number, beat in script.beats:  # noqa: B007 - the error names the line
             performance.play(beat)
-        except (Unmet, ValueError) as error:
-            raise ScriptError(script.name, number, str(error)) from error
+    except (Unmet, ValueError) as error:
+        raise ScriptError(script.name, number, str(error)) from error
     return judge(performance)
 
 
@@ -85,13 +86,14 @@ def judge(performance: Performance) -> Result:
         decided.setdefault(node, value)
     decided |= {me: BY_SNAPSHOT for me in _informed(world, performance.player) if me not in decided}
     down = tuple(me for me, machine in world.machines.items() if not machine.up)
+    cost = _cost(performance)
     return Result(
         performance.player,
         performance.leader,
         decided,
-        tuple(me for me in world.machines if me not in decided and me not in down),
+        tuple(me for me in world.machines if me not in {*decided, *down, *performance.player.never_decide}),
         down,
-        _cost(performance),
+        cost if performance.player.request is not None else with_the_start(cost, performance.start),
         not world.faults and world.at_rest and _requests(performance) == [performance.leader],
         world.violations(),
     )

@@ -85,7 +85,7 @@ class Performance:
             return
         self._run(Seeded(self._seed), lambda world: bool(self.decisions))
         if not self.decisions:
-            raise Unmet(f"with {self.player.name} no leader is ever elected")
+            raise Unmet(f"with {self.player.name} no node ever decides")
         self.leader = self.decisions[0].node
 
     def ask_another(self) -> None:
@@ -96,6 +96,8 @@ class Performance:
         if self.player.request is None:
             return
         others = [me for me, machine in self.world.machines.items() if machine.up and me != self.leader]
+        if not others:
+            raise Unmet(f"with {self.player.name} no other node is up")
         leading = (me for me in others if self.world.processes[me].leads)
         self.take(Submit(next(leading, others[0]), self.player.request))
 
@@ -108,6 +110,8 @@ class Performance:
                     self.take(Drop(self.leader, envelope.to, envelope.message))
 
     def cut_off(self) -> None:
+        if len(self.world.machines) == 1:
+            raise Unmet(f"with {self.player.name} there is no other node")
         self.take(Partition((frozenset({self.leader}), frozenset(self.world.machines) - {self.leader})))
 
     def heal(self) -> None:
