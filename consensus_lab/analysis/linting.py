@@ -34,7 +34,7 @@ from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.kernel.trace import write_parameters
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.scenario import scenarios_in
-from consensus_lab.scenarios.targets import cast_of, classes_that_play
+from consensus_lab.scenarios.targets import cast_of, classes_that_play, has_cast
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.scenarios.user_modules import line_of, load_module
@@ -59,16 +59,23 @@ def lint(target: str, parameters: Parameters = ()) -> list[Finding]:
     return told(findings)
 
 
-def untried(target: str) -> list[str]:
-    """The processes in a file that only the reading covers, because they play in no protocol."""
+def untried(target: str, parameters: Parameters = ()) -> list[str]:
+    """The processes in a file that only the reading covers, because they are in no cast that is run."""
     target = exercise_in(target)
     if not target.endswith(".py") or not os.path.isfile(target):
         return []
     module = load_module(Path(target))
-    playing = set(classes_that_play(module))
+    processes = [process for each in playable(target) for process in cast_of(each, parameters).processes.values()]
+    tried = {
+        kind.__qualname__
+        for process in processes
+        for kind in type(process).__mro__
+        if kind.__module__ == module.__name__
+    }
+    tried.update(classes_that_play(module))
     kinds = {name: kind for name, kind in vars(module).items() if isinstance(kind, type)}
     own = [name for name, kind in kinds.items() if issubclass(kind, Process) and kind.__module__ == module.__name__]
-    return [name for name in own if name not in playing]
+    return [name for name in own if name not in tried]
 
 
 def exercise_in(target: str) -> str:
@@ -163,14 +170,14 @@ def files_of(cast: Cast) -> list[Path]:
 
 
 def playable(target: str) -> Iterator[str]:
-    """The target, or for a file each class of it that plays in a protocol."""
+    """The target, or for a file each class of it that plays in a protocol, or else its own cast."""
     if ".py:" in target or not target.endswith(".py"):
         yield target
         return
     module = load_module(Path(target))
-    for name in classes_that_play(module):
-        yield f"{target}:{name}"
-    if scenarios_in(module):
+    playing = [f"{target}:{name}" for name in classes_that_play(module)]
+    yield from playing
+    if scenarios_in(module) or (not playing and has_cast(module.__name__)):
         yield target
 
 

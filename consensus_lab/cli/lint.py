@@ -40,14 +40,13 @@ def command(target: str, parameters: str) -> None:
     Exit code 0: nothing was found. 1: something was found. 2: invalid input.
     """
     try:
-        findings = lint(target, read_parameters(parameters))
+        words = read_parameters(parameters)
     except BadText as error:
         raise BadInput(str(error)) from None
+    findings = lint(target, words)
     show(findings)
-    for name in untried(target):
-        click.echo(
-            tr("{name} was read, but not run: no protocol uses it, and its file has no function 'cast'", name=name)
-        )
+    for name in untried(target, words):
+        click.echo(tr("{name} was read, but not run: no function 'cast' uses it", name=name))
     if not findings:
         click.secho(tr("nothing found"), fg="green", bold=True)
     sys.exit(BROKEN if findings else 0)

@@ -181,7 +181,7 @@ def part_of(kind: type) -> tuple[str, str]:
     """The protocol in which a class plays, and the parameter of its cast that takes it. Raises BadInput for none."""
     homes = dict.fromkeys(base.__module__ for base in kind.__mro__ if issubclass(base, Process) and base is not Process)
     files = [str(getattr(sys.modules.get(home), "__file__", None) or "") for home in homes]
-    own = [quoted(file) for home, file in zip(homes, files, strict=True) if _casts(home)]
+    own = [quoted(file) for home, file in zip(homes, files, strict=True) if has_cast(home)]
     for name in (*protocols(), *own):
         for role, reference in roles(name):
             if issubclass(kind, reference):
@@ -194,7 +194,7 @@ def part_of(kind: type) -> tuple[str, str]:
     )
 
 
-def _casts(home: str) -> bool:
+def has_cast(home: str) -> bool:
     """Whether this module of the user's has a function `cast` of its own."""
     maker = getattr(sys.modules.get(home), "cast", None)
     return callable(maker) and getattr(maker, "__module__", None) == home

@@ -180,7 +180,7 @@ def test_lint_names_classes_that_it_could_not_run(here: Path) -> None:
     shown = invoke("lint", file)
     assert (shown.exit_code, shown.output.splitlines()[0]) == (
         0,
-        "Alone was read, but not run: no protocol uses it, and its file has no function 'cast'",
+        "Alone was read, but not run: no function 'cast' uses it",
     )
 
 
