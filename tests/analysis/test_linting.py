@@ -5,12 +5,14 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from consensus_lab.analysis.linting import lint_file
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import report_lines
-from consensus_lab.grading.lessons import lessons
+from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.scenarios.catalogue import protocols
+from tests.grading.lessons import sample_of_lessons
 
 pytestmark = pytest.mark.long
 
@@ -54,10 +56,14 @@ def test_the_shipped_protocols_are_clean(name: str) -> None:
     assert (shown.exit_code, shown.output) == (0, "nothing found\n")
 
 
-@pytest.mark.parametrize("lesson", [lesson.name for lesson in lessons()])
-def test_so_are_the_exercises(lesson: str) -> None:
-    (folder,) = (each.folder for each in lessons() if each.name == lesson)
-    assert invoke("lint", folder / "exercise.py").output == "nothing found\n"
+@pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
+def test_so_is_the_text_of_the_exercises(lesson: Lesson) -> None:
+    assert lint_file(lesson.folder / "exercise.py") == []
+
+
+@pytest.mark.parametrize("lesson", sample_of_lessons("01", "09"))
+def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson) -> None:
+    assert invoke("lint", lesson.folder / "exercise.py").output == "nothing found\n"
 
 
 def test_a_file_is_read_and_its_classes_are_tried_out_under_two_orders_of_sets(mine: Path) -> None:

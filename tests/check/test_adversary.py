@@ -15,17 +15,18 @@ LONGEST = 200
 """Steps after which whatever was sent has come; a timer may take five times as long."""
 
 
-def test_paxos_is_kept_undecided_for_ten_thousand_steps_and_every_message_arrives() -> None:
+def test_paxos_is_kept_undecided_and_every_message_arrives(amount) -> None:
+    steps = amount(1_000, soak=STEPS)
     cast = paxos.cast(learners=1)
     seen: dict[int, int] = {}  # the step at which each envelope and timer was first seen
     taken = 0
-    for taken, step in enumerate(steps_of(World.of(cast), Adversary(cast), steps=STEPS), 1):
+    for taken, step in enumerate(steps_of(World.of(cast), Adversary(cast), steps=steps), 1):
         assert not step.world.decisions
         sent = {envelope.serial for envelope in step.world.network.flight}
         timers = {armed.serial for machine in step.world.machines.values() for armed in machine.timers}
         seen = {serial: seen.get(serial, taken) for serial in sent | timers}
         assert all(taken - seen[serial] <= LONGEST * (1 if serial in sent else 5) for serial in seen)
-    assert taken == STEPS
+    assert taken == steps
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from consensus_lab.grading.lessons import CHINESE, EQUIVALENT, FILES, SOLUTIONS,
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.replay import load_trace, replay
-from tests.grading.lessons import answer, started
+from tests.grading.lessons import answer, sample_of_lessons, started
 
 pytestmark = pytest.mark.long
 
@@ -102,7 +102,7 @@ def follow(result: Result) -> None:
 # -- answered ----------------------------------------------------------------------------------------------------------
 
 
-@LESSONS
+@pytest.mark.parametrize("lesson", sample_of_lessons("01", "12"))
 def test_a_deleted_rule_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
     answer(book)

@@ -10,9 +10,9 @@ from consensus_lab.cli import main
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, lessons
 from tests.grading.lessons import started
 
-REAL_SERVERS = "16_ensemble"
+QUICK = "01_two_phase_commit"
 LESSONS = [
-    pytest.param(lesson, id=lesson.name, marks=[pytest.mark.long] if lesson.name == REAL_SERVERS else [])
+    pytest.param(lesson, id=lesson.name, marks=[] if lesson.name == QUICK else [pytest.mark.long])
     for lesson in lessons()
 ]
 

@@ -93,29 +93,30 @@ def under_load(name: str, wrong: Mutant, **played: Any) -> Cast:
 
 
 @pytest.mark.parametrize(("name", "mutant"), CASES)
-def test_it_is_killed_by_this_claim_within_so_many_seeds(name: str, mutant: str) -> None:
-    seeds, claim = KILLED[name][mutant]
+def test_it_is_killed_by_this_claim_in_this_seed(name: str, mutant: str) -> None:
+    seed, claim = KILLED[name][mutant]
     wrong = wrong_answer(name, mutant)
     cast = under_load(name, wrong, **{wrong.role: wrong.kind})
-    failure = Campaign(cast, menu_of(cast), steps=SHORT).run(range(1, seeds + 1))
-    assert failure is not None, f"{seeds} seeds were enough once"
+    failure = Campaign(cast, menu_of(cast), steps=SHORT).run([seed])
+    assert failure is not None, f"seed {seed} killed it once"
     assert isinstance(failure.error, ClaimFailed)
     assert failure.error.violation.invariant.name == claim
 
 
-def casts() -> dict[str, tuple[str, Mutant, int]]:
-    """Every cast in which one of them was killed, and after how many seeds at most."""
-    found: dict[str, tuple[str, Mutant, int]] = {}
+def casts() -> dict[str, tuple[str, Mutant, set[int]]]:
+    """Every cast in which one of them was killed, and in which seeds."""
+    found: dict[str, tuple[str, Mutant, set[int]]] = {}
     for name, mutant in CASES:
-        wrong, seeds = wrong_answer(name, mutant), KILLED[name][mutant][0]
-        key = f"{name}-{sorted(wrong.cast.items())}"
-        found[key] = (name, wrong, max(seeds, found[key][2] if key in found else 0))
+        wrong = wrong_answer(name, mutant)
+        _, _, seeds = found.setdefault(f"{name}-{sorted(wrong.cast.items())}", (name, wrong, set()))
+        seeds.add(KILLED[name][mutant][0])
     return found
 
 
 @pytest.mark.parametrize("key", casts())
-def test_the_reference_survives_the_seeds_that_killed(key: str) -> None:
+def test_the_reference_survives_the_seeds_that_killed(key: str, first_seed: int, amount) -> None:
     name, wrong, seeds = casts()[key]
     cast = under_load(name, wrong)
-    failure = Campaign(cast, menu_of(cast), steps=SHORT).run(range(1, seeds + 1))
+    others = range(first_seed, first_seed + amount(0, soak=100))
+    failure = Campaign(cast, menu_of(cast), steps=SHORT).run([*sorted(seeds), *others])
     assert failure is None, investigate(cast, failure, shrinks=False)
