@@ -129,7 +129,7 @@ class LearningServer(Server):
             self._opening.expire(session, now)
             self.expired_sessions += 1
 
-    def take_batch(self) -> list[REQUEST | REVALIDATE]:
+    def take_batch(self) -> list[Any]:
         """Remove and return what goes to the leader: sessions to check, then forwarded writes and syncs in order."""
         forwarded, self._first.forwarded = self._first.forwarded, []
         return [*self._returning.take_questions(), *forwarded]
