@@ -27,16 +27,29 @@ def read(document: Path) -> str:
     return document.read_text("utf-8")
 
 
-def exists(path: str) -> bool:
-    """Whether this path is in the repository, in the package or beside the pages. NAME and ROLE stand for any name."""
-    pattern = re.sub(r"NAME|ROLE|01_something", "*", path)
-    return any(any(root.glob(pattern)) for root in (REPO, PACKAGE, PAGES))
+def missing_paths(section: str) -> list[str]:
+    """The paths that are not in the repository, the package, the pages, or a folder that the section says they are in.
+
+    NAME and ROLE stand for any name.
+    """
+    roots = [REPO, PACKAGE, PAGES, *(REPO / folder for folder in re.findall(r"Paths are inside `(.+?)`", section))]
+    named = {path for path in PATH.findall(LINK.sub("]", section)) if not path.startswith(OF_THE_READER)}
+    patterns = (re.sub(r"NAME|ROLE|01_something", "*", path) for path in sorted(named))
+    return [pattern for pattern in patterns if not any(any(root.glob(pattern)) for root in roots)]
 
 
 @each_document
 def test_every_path_that_it_names_exists(document):
-    named = set(PATH.findall(LINK.sub("]", read(document))))
-    assert sorted(path for path in named if not path.startswith(OF_THE_READER) and not exists(path)) == []
+    assert [path for section in read(document).split("\n## ") for path in missing_paths(section)] == []
+
+
+def test_every_method_that_the_architecture_names_stands_in_a_file_with_its_class():
+    sources = [read(file) for file in PACKAGE.rglob("*.py")]
+    named = set(re.findall(r"`([A-Z][a-z]\w*)\.(\w+)", read(ARCHITECTURE)))
+    assert named
+    for owner, method in sorted(named):
+        with_method = [source for source in sources if f"def {method}(" in source]
+        assert any(re.search(rf"^class {owner}\b", source, re.MULTILINE) for source in with_method), (owner, method)
 
 
 def leads_somewhere(link: str) -> bool:
