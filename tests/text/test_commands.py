@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 import pytest
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.zookeeper.serve.background import serving
 from tests.cli.test_commands import invoke
 from tests.patience import PATIENCE
 
@@ -181,3 +182,11 @@ def test_what_a_rule_prints_in_a_worker_of_a_sweep_is_harmless() -> None:
     done = subprocess.run(command, capture_output=True, timeout=PATIENCE)
     assert rb"mark\x1b]0;title\x07" in done.stdout, done.stderr
     assert b"\x1b" not in done.stdout + done.stderr
+
+
+@pytest.mark.long
+def test_the_shell_gives_a_pipe_the_data_of_a_node_as_it_is(tmp_path: Path) -> None:
+    with serving(tmp_path) as server:
+        lines = ("-c", f"create /a '{HOSTILE}'", "-c", "get /a")
+        done = invoke("zk", "shell", f"127.0.0.1:{server.port}", *lines)
+    assert done.stdout_bytes.endswith(f"\n{HOSTILE}\n".encode()), done.output
