@@ -309,6 +309,8 @@ class Exploration:
         seen = [f"the claims read only {in_words(self.sees)} of a process"] if self.sees else []
         seen += ["the order of decisions is kept only as far as commute says"] if self.commute else []
         begun = [str(self.beginning)] if self.beginning else []
+        if self.beginning.down and not self.bound.crashes:
+            begun.append(f"without crashes nothing restarts {', '.join(self.beginning.down)}")
         ordered = [str(self.order)] if self.order else []
         return "".join(f"; {clause}" for clause in (*begun, *map(str, self.stages), *ordered, *seen))
 

@@ -75,6 +75,11 @@ class Beginning:
         """The faults and timeouts before the search."""
         return Past(self.world.faults, self.world.timeouts) if self.world else Past()
 
+    @property
+    def down(self) -> list[str]:
+        """The nodes that are down at this point."""
+        return [address for address, machine in self.world.machines.items() if not machine.up] if self.world else []
+
     def __bool__(self) -> bool:
         return bool(self.choices)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
+from itertools import combinations
 from typing import ClassVar, Protocol, TypeGuard, runtime_checkable
 
 from consensus_lab.kernel import Address, View, invariant, message, summary
@@ -112,11 +113,13 @@ def _voters(view: View) -> dict[str, Voter]:
 
 @invariant("AC1", "all decisions are the same")
 def agreement(view: View) -> str | None:
-    """Compare the first decision with all others."""
-    for decision in view.decisions:
-        first = view.decisions[0]
-        if decision.value != first.value and decision.node != first.node:
-            return f"{first.node} decided {render(first.value)}, but {decision.node} decided {render(decision.value)}"
+    """Compare the decisions of different nodes. AC2 compares those of one node."""
+    decisions = view.decisions
+    if all(decision.value == decisions[0].value for decision in decisions):
+        return None
+    for one, other in combinations(decisions, 2):
+        if one.value != other.value and one.node != other.node:
+            return f"{one.node} decided {render(one.value)}, but {other.node} decided {render(other.value)}"
     return None
 
 

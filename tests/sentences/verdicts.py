@@ -36,6 +36,8 @@ VERDICTS_OF_SEARCHES = (
     "leave out --network set",
     "give --timeouts, or use fuzz",
     "use fuzz",
+    "no nodes are exchanged, because a claim reads the order of decisions",
+    "without crashes nothing restarts {nodes}",
     "only run, replay and play can judge it",
 )
 RANDOM_RUNS = (

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Protocol
+from typing import Any, Protocol
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.search import Progress, Search, StateChecker
@@ -94,8 +94,12 @@ class PathSearch(Search):
 class DepthFirstSearch(PathSearch):
     """Depth-first search. A state has the depth of the first run that reaches it."""
 
+    def __init__(self, *search: Any) -> None:
+        super().__init__(*search)
+        self._siblings: list[list[int]] = []  # for each step, the states that are not visited yet
+
     def _go_on(self) -> None:
-        self._siblings = [self.judge.expandable(self._levels[0])]  # for each step, the states that are not visited yet
+        self._siblings = [self.judge.expandable(self._levels[0])]
         while self._siblings:
             if not self._siblings[-1]:
                 self._siblings.pop()

@@ -1,0 +1,108 @@
+"""For each claim of each protocol, a small cast that breaks it."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from consensus_lab.kernel import Cast
+from consensus_lab.mutants import bank
+from consensus_lab.scenarios.catalogue import protocol
+from tests.check.verdicts import broken
+
+
+class Refuter(NamedTuple):
+    """A cast that claims one thing only. `bound`: within which a search from the first step refutes it at once."""
+
+    protocol: str
+    claim: str
+    parameters: Mapping[str, Any]
+    bound: Mapping[str, Any] | None
+
+    def __str__(self) -> str:
+        return f"{self.protocol}-{self.claim}"
+
+    @property
+    def cast(self) -> Cast:
+        whole: Cast = protocol(self.protocol).cast(**self.parameters)
+        always, at_last = (
+            tuple(claim for claim in claims if claim.name == self.claim)
+            for claims in (whole.invariants, whole.eventually)
+        )
+        return replace(whole, invariants=always, eventually=at_last)
+
+
+def refuting(
+    name: str, claims: str, wrong: str = "", bound: Mapping[str, Any] | None = None, **parameters: Any
+) -> list[Refuter]:
+    """`wrong` names a wrong answer of the bank, which brings its cast."""
+    if wrong:
+        mutant = next(each for each in bank(name) if each.name == wrong)
+        parameters = {**mutant.cast, mutant.role: mutant.kind, **parameters}
+    return [Refuter(name, claim, parameters, bound) for claim in claims.split()]
+
+
+CALM = {"timeouts": 0}
+TWO, THREE = "two-phase-commit", "three-phase-commit"
+CALLS = {"calls": 2, "wishes": ("red", "get", "add", "blue")}
+REFUTERS = [
+    *refuting("ping", "SUCCESS", bound=CALM, server=broken.BooksNothing),
+    *refuting("ping", "FAILURE", "FailsOnSilence", {}),
+    *refuting("ping", "ONCE", "BooksTwice", {"duplicates": 1}),
+    *refuting("ping", "ANSWERED", caller=broken.NeverReports),
+    *refuting("copies", "LATEST", "ReadsTheOldValue", CALM),
+    *refuting("copies", "ANSWERED", copy=broken.NeverAnswers),
+    *refuting("copies", "SAME", prefer="availability", copy=broken.KeepsToItself),
+    *refuting(TWO, "AC1 AC3", "CommitsAlone", {"timeouts": 1}),
+    *refuting(TWO, "AC2", "TakesItsAbortBack", {"timeouts": 1, "crashes": 1}, participants=1),
+    *refuting(TWO, "AC4", "CountsAndForgetsToCommit", CALM),
+    *refuting(TWO, "LOCKS", bound=CALM, participant=broken.KeepsItsLock),
+    *refuting(TWO, "AC5", "WaitsAndNeverAsks"),
+    *refuting(THREE, "AC1 AC2 AC3 LOCKS", "", CALM, participant=broken.DecidesBothAndKeepsItsLock, unwilling=("p1",)),
+    *refuting(THREE, "AC4", bound=CALM, participant=broken.RefusesThoughWilling),
+    *refuting(THREE, "NB", "CommitsInTwoPhases", CALM),
+    *refuting(THREE, "AC5", "AsksOnce"),
+    *refuting("paxos", "Agreement P2 P2a P2b P2c VotesSafe ShowsSafeAt", "NoPrepare", CALM, acceptors=1, learners=1),
+    *refuting("paxos", "P1a Memory", "NoPromiseCheck", CALM, acceptors=1, learners=1),
+    *refuting("paxos", "Validity OneValuePerBallot", "", CALM, acceptor=broken.VotesForGreen, acceptors=1, proposers=1),
+    *refuting("paxos", "Learned", "LearnAtOnce", CALM, acceptors=2),
+    *refuting("paxos", "P1 Progress", "AcceptOnlyAbove", CALM, acceptors=1),
+    *refuting("multi-paxos", "Linearizable", bound=CALM, server=broken.StaleReads, servers=1),
+    *refuting(
+        "multi-paxos",
+        "Agreement P2b OneCommandPerBallot Promise Memory",
+        "",
+        CALM,
+        server=broken.WritesStrayVotes,
+        servers=1,
+    ),
+    *refuting(
+        "multi-paxos",
+        "Chosen NoHoles LocalPrimaryOrder",
+        bound=CALM,
+        server=broken.AnnouncesTooEarly,
+        servers=1,
+        primary_order=True,
+    ),
+    *refuting("multi-paxos", "ExactlyOnce State Result", "OneNumberForAllClients", CALM, servers=1, wishes=("add",)),
+    *refuting("multi-paxos", "Answered", server=broken.ServesNobody, servers=1, clients=1),
+    *refuting("multi-paxos", "Prefix", "RunsAheadOfItsEntries", **CALLS),
+    *refuting("election", "QUORUM HIGHEST SETTLED", "HalfIsEnough", {"timeouts": 1}, servers=2),
+    *refuting("election", "LEADING", "HalfIsEnough"),
+    *refuting("election", "ONE", bound={"timeouts": 2}, peer=broken.ElectsItself, servers=2),
+    *refuting("election", "OBSERVERS", "StandsThoughItObserves", CALM),
+    *refuting("election", "WEIGHT", "ElectsTheWeightless"),
+    *refuting("election", "ROUND", "CountsAnyRound"),
+    *refuting("zab", "ShouldNotBeTriggered", "AcknowledgesBeforeNewleader", writes=1),
+    *refuting("zab", "Leadership1 Leadership2", peer=broken.LeadsAlone, servers=2, ticking=False),
+    *refuting("zab", "PrefixConsistency Agreement TotalOrder PrimaryIntegrity Durable", "CutsNobodysLog", writes=3),
+    *refuting("zab", "Integrity GlobalPrimaryOrder Replicas", "RemembersReadersWithoutALeader", writes=3),
+    *refuting("zab", "LocalPrimaryOrder", peer=broken.LosesTheFirstOfItsLog, servers=1, writes=3, ticking=False),
+    *refuting("zab", "NothingUndone", peer=broken.DropsWhatItDelivers, servers=1, writes=3, ticking=False),
+    *refuting("zab", "Epochs", "AcceptsWithoutWriting"),
+    *refuting("zab", "Serving", "SaysNothingMoreAfterNewleader", servers=2),
+    *refuting("zookeeper", "ALONE", bound=CALM, recipe=broken.enters_without_a_lock),
+    *refuting("zookeeper", "NO-ERROR", bound=CALM, recipe=broken.reads_what_is_not_there, clients=1),
+    *refuting("zookeeper", "FENCED", bound=CALM, recipe=broken.writes_with_an_older_number, clients=1, store="plain"),
+    *refuting("zookeeper", "DONE", bound={}, recipe=broken.waits_for_nobody, clients=1, bare=True, expiries=0),
+    *refuting("zookeeper", "SERVED", recipe=broken.waits_for_nobody, clients=1),
+]
