@@ -10,13 +10,8 @@ from pathlib import Path
 from typing import NoReturn
 
 import pytest
-from hypothesis import settings
 
 from consensus_lab.sim.trace_files import Filing, filing
-
-# No deadline, because no test asserts wall time; no database, because a test leaves no file behind.
-settings.register_profile("suite", deadline=None, database=None, derandomize=True, print_blob=True)
-settings.load_profile("suite")
 
 # Run in the background the suite may have to ignore Ctrl-C, and what is ignored here its children would ignore, too.
 signal.signal(signal.SIGINT, signal.default_int_handler)

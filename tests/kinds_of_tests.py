@@ -3,8 +3,8 @@
 A test without a mark is quick and needs no program but Python. One marked `long` is left to `make test-all`, which CI
 runs. Both commands always play the same seeds, so the same code gets the same result.
 
-`make soak` looks for new bugs instead. It runs the tests that take the fixture `first_seed` or `amount`, from a new
-seed and with the larger amount, and those marked `soak`, which no other command runs.
+`make soak` looks for new bugs instead. It runs the property tests and those that take the fixture `first_seed` or
+`amount`, from a new seed and with the larger amount, and the tests marked `soak`, which no other command runs.
 """
 
 import shlex
@@ -12,7 +12,11 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import hypothesis.core
 import pytest
+from hypothesis import is_hypothesis_test, settings
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 
 QUICK = 1.0
 """Seconds of processor time above which a test is reported as too slow for `make test`."""
@@ -22,6 +26,21 @@ SOAKED = {"first_seed", "amount"}
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--first-seed", type=int, default=1, help="where the tests with random seeds begin")
     parser.addoption("--soak", action="store_true", help="run only the tests that repeat random work, and much of it")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Give hypothesis its seeds. It has no deadline and no database: no test measures time or leaves a file behind.
+
+    Hypothesis also draws from the constants in all of our modules that the process has imported so far. These depend on
+    the tests that a worker of xdist got before, so the same seed would give other examples in each run.
+    """
+    soaks = config.getoption("--soak")
+    unhurried = {"deadline": None, "suppress_health_check": [hypothesis.HealthCheck.too_slow]}
+    settings.register_profile("suite", database=None, derandomize=not soaks, print_blob=True, **unhurried)
+    settings.load_profile("suite")
+    hypothesis.core.global_force_seed = config.getoption("--first-seed") if soaks else None
+    assert callable(providers._get_local_constants), "hypothesis has renamed it"
+    providers._get_local_constants = Constants
 
 
 @pytest.fixture
@@ -47,7 +66,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     def is_wanted(item: pytest.Item) -> bool:
         only_soaked = item.get_closest_marker("soak") is not None
         if config.getoption("--soak"):
-            return only_soaked or not SOAKED.isdisjoint(getattr(item, "fixturenames", ()))
+            return only_soaked or is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
         return not only_soaked
 
     config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
