@@ -56,7 +56,8 @@ class WithHeadings(click.Command):
     """A command whose help lists its options under `HEADINGS`."""
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        rows = {option.opts[0]: row for option in self.get_params(ctx) if (row := option.get_help_record(ctx))}
+        options = (each for each in self.get_params(ctx) if isinstance(each, click.Option))
+        rows = {option.opts[0]: row for option in options if (row := option.get_help_record(ctx))}
         groups = {heading: [rows.pop(name) for name in names.split()] for heading, names in HEADINGS.items()}
         for heading, group in (groups | {"Other options": list(rows.values())}).items():
             with formatter.section(heading):

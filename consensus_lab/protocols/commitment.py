@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
-from itertools import combinations
 from typing import ClassVar, Protocol, TypeGuard, runtime_checkable
 
 from consensus_lab.kernel import Address, View, invariant, message, summary
@@ -113,13 +112,21 @@ def _voters(view: View) -> dict[str, Voter]:
 
 @invariant("AC1", "all decisions are the same")
 def agreement(view: View) -> str | None:
-    """Compare the decisions of different nodes. AC2 compares those of one node."""
+    """Compare the first decision with those of all other nodes.
+
+    Which decision was the first matters only if all nodes began with the same one, and some node has reversed it.
+    Only then is the chronicle read, which costs a search many states.
+    """
     decisions = view.decisions
     if all(decision.value == decisions[0].value for decision in decisions):
         return None
-    for one, other in combinations(decisions, 2):
-        if one.value != other.value and one.node != other.node:
-            return f"{one.node} decided {render(one.value)}, but {other.node} decided {render(other.value)}"
+    firsts = dict(reversed(list(decisions)))
+    if len(firsts) > 1 and all(value == decisions[0].value for value in firsts.values()):
+        decisions = view.chronicle
+    first = decisions[0]
+    for decision in decisions:
+        if decision.value != first.value and decision.node != first.node:
+            return f"{first.node} decided {render(first.value)}, but {decision.node} decided {render(decision.value)}"
     return None
 
 

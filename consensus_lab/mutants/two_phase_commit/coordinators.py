@@ -158,7 +158,7 @@ class SaysNothingAfterACrash(Coordinator):
 
 @wrong(
     "after a crash the coordinator aborts a transaction that it had committed",
-    refutes="AC1",
+    refutes="AC2",
     story=CRASH_AFTER_THE_COMMIT_POINT,
     search=Search(11, {"crashes": 1, "duplicates": 1}),
 )
@@ -169,7 +169,7 @@ class AbortsAfterACrash(Coordinator):
 
 @wrong(
     "after a crash the coordinator asks for votes again, although it has decided",
-    refutes="AC1",
+    refutes="AC2",
     story=CRASH_AFTER_THE_COMMIT_POINT,
     search=Search(12, {"crashes": 1, "duplicates": 1}),
 )

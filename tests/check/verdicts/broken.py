@@ -15,6 +15,7 @@ from consensus_lab.protocols.ping.caller import Caller
 from consensus_lab.protocols.ping.server import Server as BoxOffice
 from consensus_lab.protocols.three_phase_commit.messages import Commit
 from consensus_lab.protocols.three_phase_commit.participant import Participant as ThreePhaseParticipant
+from consensus_lab.protocols.two_phase_commit import messages as two_phase
 from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.protocols.zab.messages import ZERO
 from consensus_lab.protocols.zab.peer import Peer
@@ -49,10 +50,16 @@ class KeepsItsLock(Participant):
         self.lock = self.tx
 
 
+class ReversesItsCommit(Participant):
+    def obey(self, verdict: Any, ctx: Context) -> None:
+        super().obey(verdict, ctx)
+        ctx.decide(two_phase.Abort(self.tx))
+
+
 class DecidesBothAndKeepsItsLock(ThreePhaseParticipant):
     def refuse(self, tx: str, ctx: Context) -> None:
-        super().refuse(tx, ctx)
         ctx.decide(Commit(tx))
+        super().refuse(tx, ctx)
         self.lock = tx
 
 

@@ -1,7 +1,7 @@
 """Whatever a claim reads of a view, each engine keeps it, or says that the claim is not judged."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +18,7 @@ from consensus_lab.protocols import paxos, two_phase_commit
 from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.pickers import Seeded
+from tests.check.verdicts.broken import ReversesItsCommit
 
 
 @message
@@ -185,6 +186,13 @@ def test_a_verdict_says_that_a_node_stays_down_for_the_whole_search() -> None:
     assert "restarts" not in explore(ringers(), crashes=1).after(stage.trace).always(lambda view: True).bounded_by
 
 
+def test_ac1_is_judged_by_the_decision_that_came_first_in_time_and_not_in_the_cast() -> None:
+    cast = two_phase_commit.cast(1, participant=ReversesItsCommit)
+    turned = replace(cast, processes=dict(reversed(list(cast.processes.items()))), invariants=cast.invariants[:1])
+    with pytest.raises(Falsified, match=r"AC1 .*coordinator decided Commit.*p1 decided Abort"):
+        explore(turned, timeouts=0).always()
+
+
 def test_check_refutes_stale_reads() -> None:
     target = f"{Path(__file__).with_name('broken.py')}:StaleReads"
     result = CliRunner().invoke(main, ["check", target, "--cast", "servers=1", "--timeouts", "0"])
@@ -222,5 +230,6 @@ def test_a_sweep_counts_a_bound_that_was_not_judged_and_exits_with_3(tmp_path: P
 def test_the_help_of_check_lists_each_option_once_under_a_heading() -> None:
     text = CliRunner().invoke(main, ["check", "--help"]).output
     listed = [line.split()[0] for line in text.splitlines() if line.startswith("  --")]
+    assert "TARGET" not in text.partition("Other options:")[2]
     assert len(listed) == len(set(listed)) >= 27
     assert text.index("Faults:") < text.index("  --crashes") < text.index("Limits:") < text.index("  --seconds")
