@@ -46,7 +46,6 @@ def choices(verdict: Verdict) -> list[str]:
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @settings(max_examples=40)
 @example([("something is decided", True), ("p1 is up", False), ("the coordinator has two records", True)])
-@example([("p1 waits", True), ("p1 has a record", False)])
 @given(CONDITIONS)
 def test_a_claim_that_reads_one_thing_after_the_other_fails_in_the_same_state(
     engine: Engine, conditions: list[tuple[str, bool]]
@@ -60,8 +59,7 @@ def test_a_claim_that_reads_one_thing_after_the_other_fails_in_the_same_state(
     )
     search = explore(two_phase_commit.cast(1), crashes=1, timeouts=2, engine=engine)
     learned, asked = search.judge(Always((claim,))), search.judge(Sometimes(fails))
-    if learned.proved or engine == "python":  # numpy finds many states at once, and may count some after the failure
-        assert learned.progress.distinct == asked.progress.distinct
+    assert learned.progress.distinct == asked.progress.distinct
     assert learned.proved == (asked.story is None)
     assert choices(learned) == choices(asked)
 

@@ -1,11 +1,14 @@
 """Verdicts are honest: proved within a bound, falsified, or neither; and a limit that was hit never passes as proof."""
 
 from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from itertools import count
 
 import pytest
 
 from consensus_lab.check import Falsified, NotProved, Ruling, explore
-from consensus_lab.check.claims import Always
+from consensus_lab.check.claims import Always, Sometimes
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.search import Progress, next_chunk
 from consensus_lab.kernel import View, invariant
@@ -235,6 +238,17 @@ def test_a_slow_search_expands_fewer_states_between_two_looks_at_the_clock() -> 
     assert next_chunk(2_000, expanded=100, seconds=0.001) == 2_000
     assert next_chunk(2_000, expanded=100, seconds=1.0) == 20
     assert next_chunk(2_000, expanded=1, seconds=60.0) == 1
+
+
+@pytest.mark.parametrize("engine", ["python", "numpy"])
+def test_without_a_time_limit_a_busy_machine_changes_nothing(engine: str) -> None:
+    def found(seconds_a_look: float) -> tuple[int, int]:
+        search = explore(cast(1), crashes=1, timeouts=2, engine=engine)
+        search = replace(search, budget=Budget(clock=partial(next, count(0, seconds_a_look))))
+        progress = search.judge(Sometimes(lambda view: "Abort" in str(view.decisions))).progress
+        return progress.distinct, progress.generated
+
+    assert found(60) == found(0)
 
 
 def test_searches_in_a_row_share_the_seconds_of_one_budget() -> None:

@@ -30,7 +30,7 @@ from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.numpy_invariants import ClaimAnswers
 from consensus_lab.check.engine.numpy_moves import MoveEffects
 from consensus_lab.check.engine.numpy_states import Columns
-from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, next_chunk, raised, uncollected
+from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, raised, uncollected
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.threads import Threads
 from consensus_lab.sim import Choice
@@ -171,7 +171,7 @@ class LevelSearch(LimitedSearch):
             self._next.append(fresh)
             if self._is_settled(fresh) or self._spent():
                 return True
-            self._chunk = next_chunk(self._usual_chunk, len(chunk), self.budget.clock() - begun)
+            self._chunk = self._next_chunk(self._usual_chunk, len(chunk), begun)
         return False
 
     def _before_the_limit(self) -> int:

@@ -84,6 +84,16 @@ class LimitedSearch(ABC):
         self.stopped = self.budget.spent(progress.distinct, progress.seconds, progress.memory)
         return self.stopped is not None
 
+    def _next_chunk(self, usual: int, expanded: int, begun: float) -> int:
+        """How many states to expand next, after these took from `begun` until now.
+
+        The size of the chunks decides how many states are counted when a claim fails. So the clock has a say only if
+        somebody waits for it, with a time limit or a progress line. Any other search is the same on a busy machine.
+        """
+        if self.budget.seconds is None and self.tell is None:
+            return usual
+        return next_chunk(usual, expanded, self.budget.clock() - begun)
+
 
 class StateChecker(Protocol):
     """Checks states as they are found."""
@@ -216,7 +226,7 @@ class Search(LimitedSearch):
             self._levels[-1] += fresh
             if self._is_settled(fresh) or self._spent():
                 return True
-            self._chunk = next_chunk(CHUNK, len(chunk), self.budget.clock() - begun)
+            self._chunk = self._next_chunk(CHUNK, len(chunk), begun)
         return False
 
     def _successors(self, states: Sequence[int]) -> list[int]:
