@@ -56,7 +56,8 @@ class Story:
 
     def told(self) -> str:
         """The steps, where the trace was saved, and the command that opens it."""
-        lines = [self.length if self.trace else "This is so before the first step.", str(self)]
+        at_once = "" if self.ending.endswith("the next step)") else "This is so before the first step."
+        lines = [self.length if self.trace else at_once, str(self)]
         return "\n".join([*filter(None, lines), self._where()])
 
     @property

@@ -14,10 +14,11 @@ from consensus_lab.cli import BROKEN, example
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.grade import MEMORY, PATIENCE
-from consensus_lab.kernel.trace import BadText
+from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import in_clauses
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.user_files import BadInput, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
 from consensus_lab.sweep.kinds import BOUNDS, common_row
@@ -130,7 +131,10 @@ def bounds(target: str, words: str, states: int, seconds: float, **options: Any)
     ranges = {name: numbers(name, options.pop(name)) for name in BOUNDS}
     grid = {name: chosen for name, chosen in ranges.items() if chosen}
     items = [dict(zip(grid, each, strict=True)) for each in product(*grid.values())]
-    carry_out(Work("bounds", common_to(target, words) | {"states": states, "seconds": seconds}), items, options)
+    common = common_to(target, words)
+    if not cast_of(target, read_parameters(words), search=True).invariants:
+        raise BadInput("there is nothing to check: the cast claims no invariants")
+    carry_out(Work("bounds", common | {"states": states, "seconds": seconds}), items, options)
 
 
 @command.command(

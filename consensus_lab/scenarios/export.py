@@ -22,11 +22,14 @@ def export(performance: Performance) -> dict[str, Any]:
     """The whole run: lanes, the world at the start, and a frame for each step.
 
     ``states`` of a frame has only the nodes that changed. Arrows have the serial number of their message. ``sent`` has
-    the messages that were sent at the start, before the first frame. A question is asked ``after`` so many frames.
+    the messages that were sent at the start, before the first frame, and ``violations`` the claims that were false
+    then. A question is asked ``after`` so many frames.
     """
     diagram = SpaceTime(performance.start.cast.addresses, performance.start)
     begun = [_arrow(arrow) for arrow in diagram.arrows]
-    refuted = {index: [str(violation)] for index, violation in performance.violations}
+    refuted: dict[int, list[str]] = {}
+    for index, violation in performance.violations:
+        refuted.setdefault(index, []).append(str(violation))
     frames, before = [], performance.start
     for index, step in enumerate(performance.trace):
         diagram.add(step)
@@ -43,6 +46,7 @@ def export(performance: Performance) -> dict[str, Any]:
         "lanes": [{"id": a, "role": p.role or type(p).__name__} for a, p in performance.start.cast.processes.items()],
         "start": {address: _state(performance.start, address) for address in performance.start.machines},
         "sent": begun,
+        "violations": refuted.get(-1, []),
         "frames": frames,
         "questions": [{"after": after} | vars(poll) for after, poll in sorted(performance.polls.items())],
         "closing": list(performance.captions.get(len(performance.trace), [])),

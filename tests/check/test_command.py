@@ -173,7 +173,7 @@ def test_a_field_that_cannot_be_kept_is_a_sentence_and_exit_code_2(tmp_path: Pat
 def test_an_endless_run_is_found_and_can_be_replayed(traces: Path) -> None:
     shown = invoke("paxos", "--cast", "acceptors=1,learners=1", "--eventually", "decided")
     assert shown.exit_code == 1
-    assert shown.output.startswith("never DECIDED (every node that is up has decided): l1 is undecided, and ")
+    assert shown.output.startswith("never DECIDED (of l1, every node that is up has decided): l1 is undecided, and ")
     assert "steps repeat for ever" in shown.output
     assert CliRunner().invoke(main, ["replay", str(traces / "refuted.trace")]).exit_code == 0
 

@@ -3,6 +3,7 @@
 Each file of the folder `shapes` is right as it stands, and has a class `Wrong` with a mistake.
 """
 
+import json
 import re
 import shlex
 import shutil
@@ -68,6 +69,15 @@ def test_a_run_replays_from_its_trace_and_its_json(shape: str) -> None:
 @pytest.mark.parametrize("shape", [shape for shape in SHAPES if shape not in WRONG_ONLY_IN_RARE_RUNS])
 def test_a_run_shows_the_mistake(shape: str) -> None:
     assert re.search(REFUTED, said(f"run {shape}:Wrong -q", 1))
+
+
+def test_a_claim_that_is_false_from_the_start_is_in_the_json() -> None:
+    said("run decides_at_start.py:Wrong -q --json run.json", 1)
+    assert json.loads(Path("run.json").read_text("utf-8"))["violations"]
+
+
+def test_a_sweep_of_bounds_refuses_a_cast_without_invariants() -> None:
+    assert "there is nothing to check" in said("sweep bounds no_invariants.py --crashes 0-1", 2)
 
 
 def test_a_claim_that_is_false_from_the_start_is_violated_before_the_first_step() -> None:

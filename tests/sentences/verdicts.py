@@ -41,6 +41,9 @@ VERDICTS_OF_SEARCHES = (
     "only run, replay and play can judge it",
 )
 RANDOM_RUNS = (
+    "the cast claims nothing, so only a rule that raises can fail a seed",
+    "no: {count} choice",
+    "from {count} choice to {left}",
     "{count} seeds survived",
     "1 seed survived",
     "{runs} of {count} seeds survived",
