@@ -26,9 +26,9 @@ VERDICTS = {
     "error": ("✗", "error", "red"),
     "skip": ("✗", "skipped", "red"),
     "unjudged": ("?", "not judged", "yellow"),
-    "absent": ("·", "not judged", "white"),
-    "not begun": ("·", "not begun", "white"),
-    "begun": ("·", "begun", "white"),  # one rule passes, and another one is not written yet
+    "absent": ("·", "not judged", "reset"),
+    "not begun": ("·", "not begun", "reset"),
+    "begun": ("·", "begun", "reset"),  # one rule passes, and another one is not written yet
 }
 MOST_PRINTED = 10
 

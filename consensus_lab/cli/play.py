@@ -11,6 +11,7 @@ import click
 
 from consensus_lab.cli import USAGE, example, fail, is_terminal
 from consensus_lab.cli.arguments import ScenarioName
+from consensus_lab.kernel.extras import install_command
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.scenarios.targets import refuse_unknown
 
@@ -72,7 +73,7 @@ def serve(words: Sequence[str], port: int) -> None:
     try:
         from consensus_lab.tui.web import HOST, ScreenServer
     except ImportError:
-        fail("--web needs textual-serve: pip install 'consensus-lab[web]'", USAGE)
+        fail(f"--web needs textual-serve: {install_command('web')}", USAGE)
     from consensus_lab.zookeeper.serve.local_ensemble import refuse_taken
 
     refuse_taken(port)
