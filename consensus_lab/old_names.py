@@ -251,6 +251,7 @@ RENAMED: dict[str, str] = {
     "lab.sweep:WideCampaign": "sweep:ParallelCampaign",
     "protocols.zab.runs:RunPeer": "zookeeper.quorum.batches:BatchPeer",
     "protocols.zab.runs:with_runs": "zookeeper.quorum.batches:with_missed",
+    "serve.quorum.heard:Heard": "zookeeper.serve.recordings.reading:Entry",
     "tui.desk:Desk": "tui.view_model:ViewModel",
     "tui.offers:Offer": "tui.next_steps:NextStep",
     "tui.offers:offers": "tui.next_steps:next_steps",

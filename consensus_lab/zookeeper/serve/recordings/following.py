@@ -11,7 +11,7 @@ from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import WorldStep
 from consensus_lab.zookeeper.serve.recordings.merging import Merging
-from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Heard, read_line, read_recordings
+from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Entry, read_line, read_recordings
 
 RECORDINGS = "server*/heard.jsonl"
 LAG = 200_000  # microseconds until a recorded line is in its file, at most
@@ -57,9 +57,9 @@ class Following:
         for number, line in enumerate(whole.decode(errors="replace").splitlines()):
             at, kind, facts = read_line(line, str(path))
             if kind == "up" and node in self._running and (offset or number):
-                self._merging.add(Heard(at - 1, node, "killed", ()))  # it was killed
+                self._merging.add(Entry(at - 1, node, "killed", ()))  # it was killed
             if offset or number:
-                self._merging.add(Heard(at, node, kind, facts))
+                self._merging.add(Entry(at, node, kind, facts))
             self._running = self._running - {node} if kind in ENDS else self._running | {node}
         self._read[path] = node, offset + len(whole)
 

@@ -35,7 +35,7 @@ from consensus_lab.sim.choice import Choice
 from consensus_lab.sim.faults import Crash, Recover, Reset
 from consensus_lab.sim.moves import Deliver, Fire, Submit, Sync
 from consensus_lab.sim.network import Envelope
-from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Heard, sid_of
+from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Entry, sid_of
 
 MOST_STEPS = 50_000
 TOGETHER = 2_000_000  # microseconds within which all servers of an ensemble are shut down
@@ -63,20 +63,20 @@ class Merged(NamedTuple):
     left_out: int
 
 
-def merge(recordings: Mapping[Address, Sequence[Heard]]) -> Merged:
+def merge(recordings: Mapping[Address, Sequence[Entry]]) -> Merged:
     """Repeat the recorded events in the simulator. Every server must have a recording. Raises BadInput."""
     ended = end_of(recordings)
     merging = Merging(recordings)
-    for heard in chain.from_iterable(found[1:] for found in with_ends(recordings).values()):
-        if heard.at < ended:
-            merging.add(heard)
+    for entry in chain.from_iterable(found[1:] for found in with_ends(recordings).values()):
+        if entry.at < ended:
+            merging.add(entry)
     events = merging.waiting
     merging.run()
     left_out = merging.left_out + merging.waiting
     return Merged(merging.world.cast, WorldTrace(merging.steps), merging.captions, events, left_out)
 
 
-def cast_of(recordings: Mapping[Address, Sequence[Heard]]) -> Cast:
+def cast_of(recordings: Mapping[Address, Sequence[Entry]]) -> Cast:
     """Return the ensemble in its state at the beginning of the recordings. Raises BadInput."""
     nodes = sorted(recordings, key=sid_of)
     began = [recordings[node][0].facts for node in nodes]
@@ -100,12 +100,12 @@ def cast_of(recordings: Mapping[Address, Sequence[Heard]]) -> Cast:
         raise BadInput(f"the simulator cannot start from the data that the servers had: {error}") from None
 
 
-def end_of(recordings: Mapping[Address, Sequence[Heard]]) -> float:
+def end_of(recordings: Mapping[Address, Sequence[Entry]]) -> float:
     """Return the time when the ensemble was shut down. Later events only show that the servers stop."""
     ended = [found[-1].at for found in recordings.values() if found[-1].kind == "down"]
     first = min((at for at in ended if at > max(ended) - TOGETHER), default=float("inf"))
-    heard = (each for found in recordings.values() for each in found if first - GOODBYES < each.at < first)
-    return min([first, *(each.at for each in heard if "Closed" in each.facts or State.LOOKING.value in each.facts[:1])])
+    later = (each for found in recordings.values() for each in found if first - GOODBYES < each.at < first)
+    return min([first, *(each.at for each in later if "Closed" in each.facts or State.LOOKING.value in each.facts[:1])])
 
 
 class Merging:
@@ -114,20 +114,20 @@ class Merging:
     There is a method for each kind of event. It returns whether the event was possible.
     """
 
-    def __init__(self, recordings: Mapping[Address, Sequence[Heard]]) -> None:
+    def __init__(self, recordings: Mapping[Address, Sequence[Entry]]) -> None:
         """Start the servers as recorded. Pass all later events to `add`. Raises BadInput."""
         self.world = World.of(cast_of(recordings))
         self.steps: list[WorldStep] = []
         self.captions: dict[int, list[str]] = {}
         self.left_out = 0
-        self._queues = {node: deque[Heard]() for node in recordings}
+        self._queues = {node: deque[Entry]() for node in recordings}
         self._began = min(found[0].at for found in recordings.values())
         self._at = 0
         self._until = float("inf")
-        self._deeds: dict[tuple[int, int], list[Heard]] = defaultdict(list)  # by session and cxid
+        self._deeds: dict[tuple[int, int], list[Entry]] = defaultdict(list)  # by session and cxid
         self._asked: Counter[tuple[int, int]] = Counter()
         self._early: dict[tuple[Address, Address], Counter[Key]] = defaultdict(Counter)  # by link: arrived too early
-        self._ways: dict[str, Callable[[Heard], bool]] = {
+        self._ways: dict[str, Callable[[Entry], bool]] = {
             "up": self.start,
             **dict.fromkeys(ENDS, self.stop),
             "state": self.agree,
@@ -138,13 +138,13 @@ class Merging:
             "write": self.write,
         }
 
-    def add(self, heard: Heard) -> None:
+    def add(self, entry: Entry) -> None:
         """Add an event. Events of one server must be added in their order."""
-        self._queues[heard.node].append(heard)
-        if heard.kind == "write":
-            self._deeds[heard.facts[0], heard.facts[1]].append(heard)
-        elif heard.kind == "ask":
-            self._asked[heard.facts[0], heard.facts[1]] += 1
+        self._queues[entry.node].append(entry)
+        if entry.kind == "write":
+            self._deeds[entry.facts[0], entry.facts[1]].append(entry)
+        elif entry.kind == "ask":
+            self._asked[entry.facts[0], entry.facts[1]] += 1
 
     @property
     def waiting(self) -> int:
@@ -159,7 +159,7 @@ class Merging:
             if not heads:
                 return
             self._at = max(self._at, heads[0].at - self._began)
-            done = next((heard for heard in heads if self._ways[heard.kind](heard)), None)
+            done = next((entry for entry in heads if self._ways[entry.kind](entry)), None)
             if done is not None:
                 self._queues[done.node].popleft()
             elif not any(self._write_to_disk(node) for node in self.world.machines):
@@ -167,11 +167,11 @@ class Merging:
                     return
                 self._force(heads[0])
 
-    def _may_change(self, heard: Heard) -> bool:
+    def _may_change(self, entry: Entry) -> bool:
         """Return whether events before this one may still be added, because it is very recent."""
-        return heard.at > self._until - SOON
+        return entry.at > self._until - SOON
 
-    def _force(self, heard: Heard) -> None:
+    def _force(self, entry: Entry) -> None:
         """No recorded event is possible, so do the nearest thing to this one.
 
         The simulator differs from real servers in a few points. A real server sends its last vote again on a new
@@ -179,22 +179,22 @@ class Merging:
         may be lost because a server was silent. A leader in the simulator notices at once that it has lost its quorum,
         so its log may end earlier. And a client of another server may have used the same session and cxid before.
         """
-        self._queues[heard.node].popleft()
-        match heard.kind, heard.facts:
+        self._queues[entry.node].popleft()
+        match entry.kind, entry.facts:
             case "hear", (sender, "Closed", _):
-                self._lose(heard.node, sender)
+                self._lose(entry.node, sender)
             case "hear" | "vote", (sender, kind, *_):
-                kind = Notification.__name__ if heard.kind == "vote" else kind
-                sent = (each.message for each in self.world.network.on((sender, heard.node)))
+                kind = Notification.__name__ if entry.kind == "vote" else kind
+                sent = (each.message for each in self.world.network.on((sender, entry.node)))
                 alike = next((key_of(other) for other in sent if type(other).__name__ == kind), None)
                 if alike is not None:
-                    self.deliver(sender, heard.node, alike)
+                    self.deliver(sender, entry.node, alike)
                 else:
-                    self.left_out += heard.kind == "hear"
+                    self.left_out += entry.kind == "hear"
             case "state", (State.LOOKING.value,):
-                self._give_up(heard.node)
+                self._give_up(entry.node)
             case "write", (session, cxid, deed):
-                self.left_out += not self._submit(heard.node, session, cxid, deed)
+                self.left_out += not self._submit(entry.node, session, cxid, deed)
             case _:
                 self.left_out += 1
 
@@ -259,66 +259,66 @@ class Merging:
 
     # -- a method for each kind of event -------------------------------------------------------------------------------
 
-    def start(self, heard: Heard) -> bool:
+    def start(self, entry: Entry) -> bool:
         """Restart a server."""
-        self.say(f"{heard.node} starts again")
-        return self.take(Recover(heard.node))
+        self.say(f"{entry.node} starts again")
+        return self.take(Recover(entry.node))
 
-    def stop(self, heard: Heard) -> bool:
+    def stop(self, entry: Entry) -> bool:
         """Stop a server. Its disk keeps what the server will find there at its next start."""
-        self.say(f"{heard.node} ends")
-        following = next((each for each in self._queues[heard.node] if each.kind == "up"), None)
-        unwritten = self.world.machines[heard.node].unwritten
+        self.say(f"{entry.node} ends")
+        following = next((each for each in self._queues[entry.node] if each.kind == "up"), None)
+        unwritten = self.world.machines[entry.node].unwritten
         kept = len(unwritten)
         if following is not None:
             last = last_in(following.facts[5])
             lost = (at for at, record in enumerate(unwritten) if isinstance(record, Logged) and record.txn.zxid > last)
             kept = next(lost, kept)
-        return self.take(Crash(heard.node, kept))
+        return self.take(Crash(entry.node, kept))
 
-    def agree(self, heard: Heard) -> bool:
+    def agree(self, entry: Entry) -> bool:
         """Return whether the server has this state in the simulator, too."""
-        (state,) = heard.facts
-        if self.peer(heard.node) is None or self.peer(heard.node).state.value != state:
+        (state,) = entry.facts
+        if self.peer(entry.node) is None or self.peer(entry.node).state.value != state:
             return False
         if state == State.LEADING.value:
-            self.say(f"{heard.node} leads")
+            self.say(f"{entry.node} leads")
         return True
 
-    def fire(self, heard: Heard) -> bool:
+    def fire(self, entry: Entry) -> bool:
         """Fire a timer. If it is not running in the simulator, its work is already done."""
-        running = self.world.machines[heard.node].timers
-        armed = next((each for each in running if type(each.timer).__name__ == heard.facts[0]), None)
-        return armed is None or self.take(Fire(heard.node, armed.timer))
+        running = self.world.machines[entry.node].timers
+        armed = next((each for each in running if type(each.timer).__name__ == entry.facts[0]), None)
+        return armed is None or self.take(Fire(entry.node, armed.timer))
 
-    def vote(self, heard: Heard) -> bool:
+    def vote(self, entry: Entry) -> bool:
         """Deliver a vote. Real servers send their last one again on a new connection."""
-        sender, *vote = heard.facts
-        return self.deliver(sender, heard.node, ("vote", *vote))
+        sender, *vote = entry.facts
+        return self.deliver(sender, entry.node, ("vote", *vote))
 
-    def hear(self, heard: Heard) -> bool:
+    def hear(self, entry: Entry) -> bool:
         """Deliver a packet, or the beginning or end of a connection."""
-        sender, kind, zxid = heard.facts
+        sender, kind, zxid = entry.facts
         if kind == "Connected" and self.peer(sender) is not None and self.peer(sender).state is State.LEADING:
-            self.deliver(heard.node, sender, ("Connect", None))
-        return self.deliver(sender, heard.node, (kind, zxid))
+            self.deliver(entry.node, sender, ("Connect", None))
+        return self.deliver(sender, entry.node, (kind, zxid))
 
-    def ask(self, heard: Heard) -> bool:
+    def ask(self, entry: Entry) -> bool:
         """Submit a request of a learner's client. Its content is in the leader's recording, slightly later."""
-        session, cxid = heard.facts
-        deeds = (each for each in self._deeds[session, cxid] if each.at > heard.at - SKEW)
+        session, cxid = entry.facts
+        deeds = (each for each in self._deeds[session, cxid] if each.at > entry.at - SKEW)
         first = min(deeds, default=None, key=lambda each: each.at)
-        if first is None and self._may_change(heard):
+        if first is None and self._may_change(entry):
             return False
         deed = first.facts[2] if first is not None else "something that was lost"
-        return self._submit(heard.node, session, cxid, deed)
+        return self._submit(entry.node, session, cxid, deed)
 
-    def write(self, heard: Heard) -> bool:
+    def write(self, entry: Entry) -> bool:
         """Let the leader propose a request of its own client, or of a learner's."""
-        session, cxid, deed = heard.facts
+        session, cxid, deed = entry.facts
         if not self._asked[session, cxid]:
-            return self._submit(heard.node, session, cxid, deed)
-        if any(self.deliver(learner, heard.node, ("REQUEST", session, cxid)) for learner in self.world.machines):
+            return self._submit(entry.node, session, cxid, deed)
+        if any(self.deliver(learner, entry.node, ("REQUEST", session, cxid)) for learner in self.world.machines):
             self._asked[session, cxid] -= 1
             return True
         return False
@@ -351,22 +351,22 @@ def last_in(log: str) -> Zxid:
     return Zxid(int(epoch), int(span.rpartition("-")[2]))
 
 
-def with_ends(recordings: Mapping[Address, Sequence[Heard]]) -> dict[Address, list[Heard]]:
+def with_ends(recordings: Mapping[Address, Sequence[Entry]]) -> dict[Address, list[Entry]]:
     """Return the recordings with an end after each start. A killed server cannot record its own end.
 
     Its end is the time when the first other server lost the connection to it.
     """
     lost = defaultdict(list)
     for found in recordings.values():
-        for heard in found:
-            if heard.kind == "hear" and heard.facts[1] == Closed.__name__:
-                lost[heard.facts[0]].append(heard.at)
+        for entry in found:
+            if entry.kind == "hear" and entry.facts[1] == Closed.__name__:
+                lost[entry.facts[0]].append(entry.at)
     return {node: list(_with_ends(found, sorted(lost[node]))) for node, found in recordings.items()}
 
 
-def _with_ends(found: Sequence[Heard], lost: Sequence[int]) -> Iterator[Heard]:
-    for heard, following in zip_longest(found, found[1:]):
-        yield heard
-        if heard.kind not in ENDS and (following is None or following.kind == "up"):
-            noticed = next((at for at in lost if at > heard.at), heard.at + 1)
-            yield Heard(min(noticed, following.at if following else noticed), heard.node, "killed", ())
+def _with_ends(found: Sequence[Entry], lost: Sequence[int]) -> Iterator[Entry]:
+    for entry, following in zip_longest(found, found[1:]):
+        yield entry
+        if entry.kind not in ENDS and (following is None or following.kind == "up"):
+            noticed = next((at for at in lost if at > entry.at), entry.at + 1)
+            yield Entry(min(noticed, following.at if following else noticed), entry.node, "killed", ())

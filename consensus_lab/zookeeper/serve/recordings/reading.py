@@ -53,7 +53,7 @@ ENDS = ("down", "killed")
 """The kinds of events that end a server's run. `zk ensemble` writes "killed", because a killed server cannot."""
 
 
-class Heard(NamedTuple):
+class Entry(NamedTuple):
     """One line of a recording."""
 
     at: int  # microseconds since 1970
@@ -62,12 +62,12 @@ class Heard(NamedTuple):
     facts: tuple[Any, ...]
 
 
-def read_recordings(paths: Iterable[Path]) -> dict[Address, list[Heard]]:
+def read_recordings(paths: Iterable[Path]) -> dict[Address, list[Entry]]:
     """Read one recording for each server of an ensemble. The servers are renamed to n1, n2 and so on.
 
     Raises BadInput.
     """
-    found: dict[Address, list[Heard]] = {}
+    found: dict[Address, list[Entry]] = {}
     for path in paths:
         recording = read_recording(path)
         if recording[0].node in found:
@@ -80,10 +80,10 @@ def read_recordings(paths: Iterable[Path]) -> dict[Address, list[Heard]]:
     if strangers := found.keys() - members:
         raise BadInput(f"{', '.join(sorted(strangers))} belongs to another ensemble")
     names = {old: f"n{number}" for number, old in enumerate(sorted(found, key=sid_of), 1)}
-    return {names[node]: [renamed(heard, names) for heard in recording] for node, recording in found.items()}
+    return {names[node]: [renamed(entry, names) for entry in recording] for node, recording in found.items()}
 
 
-def read_recording(path: Path) -> list[Heard]:
+def read_recording(path: Path) -> list[Entry]:
     """Read one recording. An unfinished last line is ignored: the server may have been killed. Raises BadInput."""
     try:
         lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
@@ -91,13 +91,13 @@ def read_recording(path: Path) -> list[Heard]:
         raise BadInput(f"{path}: cannot be read: {getattr(error, 'strerror', 'it is not text')}") from None
     if lines and not lines[-1].endswith("\n"):
         lines.pop()
-    me, found = "", list[Heard]()
+    me, found = "", list[Entry]()
     for number, line in enumerate(lines, 1):
         at, kind, facts = read_line(line, f"{path}, line {number}")
         me = me or (facts[0] if kind == "up" else "")
         if not me:
             break
-        found.append(Heard(at, me, kind, facts))
+        found.append(Entry(at, me, kind, facts))
     if not found:
         raise BadInput(f"{path}: this is not a recording of a server; `zk serve --trace` makes them")
     return found
@@ -125,14 +125,14 @@ def sid_of(node: Address) -> int:
     return int(node[1:]) if node[1:].isdecimal() else -1
 
 
-def renamed(heard: Heard, names: dict[Address, Address]) -> Heard:
+def renamed(entry: Entry, names: dict[Address, Address]) -> Entry:
     """Return the event with the servers' new names."""
 
     def new(fact: Any) -> Any:
         return tuple(map(new, fact)) if isinstance(fact, tuple) else names.get(fact, fact)
 
-    facts = tuple(map(new, heard.facts))
-    if heard.kind == "vote":
+    facts = tuple(map(new, entry.facts))
+    if entry.kind == "vote":
         sender, state, (*logged, sid), epoch = facts
         facts = sender, state, (*logged, sid_of(names.get(f"n{sid}", f"n{sid}"))), epoch
-    return Heard(heard.at, names[heard.node], heard.kind, facts)
+    return Entry(entry.at, names[entry.node], entry.kind, facts)

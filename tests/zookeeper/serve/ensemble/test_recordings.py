@@ -17,7 +17,7 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.zookeeper.serve.recordings import following
 from consensus_lab.zookeeper.serve.recordings.following import Following, newest_ensemble
 from consensus_lab.zookeeper.serve.recordings.merging import merge
-from consensus_lab.zookeeper.serve.recordings.reading import Heard, read_line, read_recordings
+from consensus_lab.zookeeper.serve.recordings.reading import Entry, read_line, read_recordings
 
 RECORDED = sorted((Path(__file__).parent / "recorded").glob("server*.jsonl"))
 """Of three servers: n2 led, was killed, and came back when n3 led. A client wrote at n3, and then elsewhere."""
@@ -131,4 +131,4 @@ def test_a_line_is_an_event_or_is_refused(line: str) -> None:
         at, kind, facts = read_line(line, "a.jsonl, line 1")
     except BadInput:
         return
-    assert Heard(at, "n1", kind, facts)
+    assert Entry(at, "n1", kind, facts)
