@@ -13,9 +13,10 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Protocol
 
 from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.lessons import PACKAGE
@@ -30,6 +31,19 @@ NOT_RUN = "it was not run: an earlier test of this exercise ended the process in
 FRAME = re.compile(r'\s*File "(?P<file>.*)", line (?P<line>\d+) in (?P<rule>\w+)')
 
 
+class Running(Protocol):
+    """What is needed here of a `subprocess.Popen`."""
+
+    @property
+    def returncode(self) -> int | None: ...
+
+    def wait(self, timeout: float | None = None) -> int: ...
+
+
+Start = Callable[[list[str], Path], AbstractContextManager[Running]]
+"""Starts a command that prints into a file, and ends it with all that it started. `started` is the usual way."""
+
+
 @dataclass
 class ChildProcesses:
     """The processes in which the tests of one submission run, one after the other."""
@@ -37,6 +51,7 @@ class ChildProcesses:
     desk: Path  # a folder for their files
     exercise: Path
     command: Callable[[Path], list[str]]  # the command to run, given the path of the log
+    start: Start
     events: Events = field(default_factory=Events)
     said: str = ""  # what the last process printed
     _tried: set[str] = field(default_factory=set)  # tests that were not judged the first time
@@ -56,10 +71,10 @@ class ChildProcesses:
     def _run_one(self) -> Ending:
         """Run one process to its end. Returns why it ended, if that was before its time."""
         log, stack, done, said = (self.desk / name for name in ("log", "log.stack", "done", "said"))
-        for file in (log, stack):
+        for file in (log, stack, said):
             file.write_text("", encoding="utf-8")
         done.write_text("\n".join(self.events.ended), encoding="utf-8")
-        with said.open("wb") as output, started([*self.command(log), f"--lab-done={done}"], output.fileno()) as process:
+        with self.start([*self.command(log), f"--lab-done={done}"], said) as process:
             is_over = ended(process, log)
         self.said = said.read_text(encoding="utf-8", errors="replace")
         self.events.read(log.read_text(encoding="utf-8"))
@@ -89,16 +104,17 @@ class ChildProcesses:
 
 
 @contextmanager
-def started(command: list[str], output: int) -> Iterator[subprocess.Popen[bytes]]:
+def started(command: list[str], output: Path) -> Iterator[Running]:
     """A process, which is ended here with all that it started."""
-    process = subprocess.Popen(
-        command,
-        env=surroundings(),
-        stdin=subprocess.DEVNULL,
-        stdout=output,
-        stderr=subprocess.STDOUT,
-        start_new_session=True,
-    )
+    with output.open("wb") as file:
+        process = subprocess.Popen(
+            command,
+            env=surroundings(),
+            stdin=subprocess.DEVNULL,
+            stdout=file,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+        )
     try:
         yield process
     finally:
@@ -107,7 +123,7 @@ def started(command: list[str], output: int) -> Iterator[subprocess.Popen[bytes]
         process.wait()
 
 
-def ended(process: subprocess.Popen[bytes], log: Path) -> bool:
+def ended(process: Running, log: Path) -> bool:
     """Wait for a process. False if there was no news for SILENCE seconds."""
     size, since = 0, time.monotonic()
     while True:

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.grading.borrowed import borrowed
-from consensus_lab.grading.child_process import ChildProcesses
+from consensus_lab.grading.child_process import ChildProcesses, Start, started
 from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report
@@ -68,6 +68,7 @@ def grade(
     tests: Path | None = None,
     own: bool = False,
     memory: float = MEMORY,
+    start: Start = started,
 ) -> Report:
     """Run the lesson's tests on this workbook's file. See `Options`.
 
@@ -80,7 +81,7 @@ def grade(
     with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
         desk = Path(folder)
         files = put_tests(book, desk, tests)[own:]
-        children = ChildProcesses(desk, book.exercise, lambda log: command(book, desk, log, files, options))
+        children = ChildProcesses(desk, book.exercise, lambda log: command(book, desk, log, files, options), start)
         events = children.run()
     if tests is not None:
         refuse_mistakes(tests, files[-1].name, events)

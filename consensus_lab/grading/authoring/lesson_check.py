@@ -23,11 +23,13 @@ from consensus_lab.grading.authoring.wrong_answers import (
     imports_of_wrong_answers,
     wrong_answers,
 )
+from consensus_lab.grading.child_process import Start, started
 from consensus_lab.grading.exercise_text import Function
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson
 from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.reports import Report
+from consensus_lab.grading.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 
 Progress = Callable[[int, int], None]
@@ -65,10 +67,11 @@ def check_lesson(lesson: Lesson, *, only: str = "", workers: int = 1, progress: 
     report = LessonReport(lesson, list(incomplete(lesson)))
     if report.problems:
         return report
-    report.problems += [*as_shipped(lesson), *with_solution(lesson)]
-    if not report.problems:
-        answers = [answer for answer in wrong_answers(lesson) if only in ("", answer.exercise)]
-        _try(report, answers, workers, progress)
+    with warm_start(lesson.folder / "test_exercise.py", workers) as start:
+        report.problems += [*as_shipped(lesson, start), *with_solution(lesson, start)]
+        if not report.problems:
+            answers = [answer for answer in wrong_answers(lesson) if only in ("", answer.exercise)]
+            _try(report, answers, workers, progress, start)
     return report
 
 
@@ -97,9 +100,9 @@ def incomplete(lesson: Lesson) -> Iterator[Problem]:
 # -- as shipped, and solved ------------------------------------------------------------------------------------------
 
 
-def as_shipped(lesson: Lesson) -> Iterator[Problem]:
+def as_shipped(lesson: Lesson, start: Start = started) -> Iterator[Problem]:
     """Each test must fail, and the message must be the question of the exercise."""
-    report = _graded(lesson, lesson.read("exercise.py"))
+    report = _graded(lesson, lesson.read("exercise.py"), start)
     yield from (Problem("", f"exercise.py cannot be loaded: {error}") for error in report.errors)
     for exercise in lesson.exercises:
         for result in report.exercises.get(exercise.name, ()):
@@ -110,9 +113,9 @@ def as_shipped(lesson: Lesson) -> Iterator[Problem]:
                 yield Problem(exercise.name, f"'{result.name}' does not show the question, but: {first}")
 
 
-def with_solution(lesson: Lesson) -> Iterator[Problem]:
+def with_solution(lesson: Lesson, start: Start = started) -> Iterator[Problem]:
     """Each test must pass with the solution."""
-    report = _graded(lesson, lesson.read(SOLUTIONS))
+    report = _graded(lesson, lesson.read(SOLUTIONS), start)
     yield from (Problem("", f"{SOLUTIONS} cannot be loaded: {error}") for error in report.errors)
     for result in report.results:
         if result.status != "pass":
@@ -121,13 +124,13 @@ def with_solution(lesson: Lesson) -> Iterator[Problem]:
             )
 
 
-def _graded(lesson: Lesson, text: str, *, briefly: bool = False) -> Report:
+def _graded(lesson: Lesson, text: str, start: Start, *, briefly: bool = False) -> Report:
     """Grade this text as an exercise.py."""
     folder = Path(tempfile.mkdtemp(prefix="consensus-lab-lesson-"))
     try:
         file = folder / "exercise.py"
         file.write_text(text, encoding="utf-8")
-        return grade(Workbook(lesson, file), briefly=briefly)
+        return grade(Workbook(lesson, file), briefly=briefly, start=start)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 
@@ -135,13 +138,15 @@ def _graded(lesson: Lesson, text: str, *, briefly: bool = False) -> Report:
 # -- wrong answers ---------------------------------------------------------------------------------------------------
 
 
-def _try(report: LessonReport, answers: list[WrongAnswer], workers: int, progress: Progress | None) -> None:
+def _try(
+    report: LessonReport, answers: list[WrongAnswer], workers: int, progress: Progress | None, start: Start
+) -> None:
     """Grade files with one wrong answer to each exercise, as long as there are any."""
     lesson = report.lesson
     by_exercise = [[each for each in answers if each.exercise == exercise.name] for exercise in lesson.exercises]
     rounds = [[answer for answer in row if answer] for row in zip_longest(*by_exercise)]
     with ThreadPoolExecutor(workers) as pool:
-        graded = pool.map(lambda row: _graded(lesson, with_answers(lesson, row), briefly=True), rounds)
+        graded = pool.map(lambda row: _graded(lesson, with_answers(lesson, row), start, briefly=True), rounds)
         for count, (row, found) in enumerate(zip(rounds, graded, strict=True), 1):
             _count(report, row, found)
             if progress:
