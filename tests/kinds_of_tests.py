@@ -11,6 +11,7 @@ import shlex
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import hypothesis.core
 import pytest
@@ -71,6 +72,15 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
     items[:] = filter(is_wanted, items)
+    if not config.getoption("--soak"):
+        for test in {item.function for item in items if hasattr(item.function, "hypothesis")}:
+            play_a_sample(test)
+
+
+def play_a_sample(test: Any) -> None:
+    """The number of examples that a property test names is for `make soak`. Other runs play a third, but at least 3."""
+    whole = test._hypothesis_internal_use_settings
+    test._hypothesis_internal_use_settings = settings(whole, max_examples=max(whole.max_examples // 3, 3))
 
 
 @pytest.hookimpl(wrapper=True)

@@ -72,10 +72,9 @@ def test_every_step_of_every_story_is_explained_by_every_action_and_difference(t
     assert frozenset().union(*(explanation.differences for explanation in explanations)) == differences
 
 
-@pytest.mark.parametrize("first", range(0, 120, 20))
-def test_so_is_every_step_of_walks_in_bad_weather(first: int) -> None:
+def test_so_is_every_step_of_walks_in_bad_weather(first_seed: int, amount) -> None:
     holder = Holder()
-    for seed in range(first, first + 20):
+    for seed in range(first_seed, first_seed + amount(20, soak=120)):
         start = runs.ensemble(writes=9)
         assert len(held(holder.steps(start, runs.walk(start, seed, steps=300)))) == 300
 

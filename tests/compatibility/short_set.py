@@ -11,9 +11,9 @@ SHORT_SET = (
     "tests/check/test_engines.py",
     "tests/check/lint",
     "tests/cli/test_commands.py",
-    "tests/grading/test_lessons_learn.py",
+    "tests/grading/test_solutions.py",
     "tests/tui/test_screen.py",
-    "--deselect=tests/tui/test_screen.py::test_every_name_is_above_its_lane",  # slow, and about our own drawing only
+    *("-m", "not long"),
 )
 
 

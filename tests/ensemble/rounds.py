@@ -88,7 +88,7 @@ def play(ensemble: Ensemble, rounds: int) -> int:
     for turn in range(rounds):
         before = sum(len(writer.acknowledged) for writer in writers)
         sid = turn % len(ensemble.clients) + 1
-        getattr(ensemble, FAULTS[turn // len(ensemble.clients) % len(FAULTS)])(sid)
+        getattr(ensemble, FAULTS[turn % len(FAULTS)])(sid)
         ensemble.settle()
         while sum(len(writer.acknowledged) for writer in writers) == before:
             threading.Event().wait(0.1)

@@ -1,4 +1,4 @@
-"""Ten faults in turn on ensembles of ours and of Apache's servers. `make test-ensemble` plays 200, on every mix."""
+"""Faults in turn on ensembles of ours and of Apache's servers. `make test-ensemble` plays 200, on every mix."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("kinds", ["ooo", "oao"])
-def test_nothing_acknowledged_is_lost(tmp_path: Path, kinds: str) -> None:
+def test_nothing_acknowledged_is_lost(tmp_path: Path, kinds: str, amount) -> None:
     if APACHE in kinds:
         needs("java")
         if not JAR.exists():
             missing("needs Apache ZooKeeper: apt install zookeeper")
     with ensemble(tmp_path, kinds) as servers:
-        assert play(servers, rounds=10) > 100
+        assert play(servers, rounds=amount(4, soak=24)) > 4

@@ -14,7 +14,6 @@ from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.long
 
-ROUNDS = 60
 WRITES = 6  # in each round
 MOST_TRIES = 60
 ASK_AGAIN = 1.0  # seconds until a client whose server is gone asks again
@@ -38,11 +37,11 @@ def wait_for(cluster: Cluster, record: Record, asked: range, happened: Callable[
 
 
 @pytest.mark.parametrize("subject", SUBJECTS.values(), ids=SUBJECTS)
-def test_no_acknowledged_write_is_lost_and_all_logs_are_equal_after_kills(subject: Subject):
-    chance = random.Random(ROUNDS)
+def test_no_acknowledged_write_is_lost_and_all_logs_are_equal_after_kills(subject: Subject, first_seed, amount):
+    chance = random.Random(first_seed)
     record = Record(subject)
     with Cluster(subject.cast, watch=record.watch) as cluster:
-        for round in range(ROUNDS):
+        for round in range(amount(10, soak=60)):
             asked = range((round + 1) * WRITES)
             ask(cluster, subject, asked[-WRITES:])
             enough = round * WRITES + chance.randrange(WRITES)

@@ -50,11 +50,11 @@ def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: Clai
 
 
 @pytest.mark.parametrize(("name", "mutant"), WRONG)
-def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str) -> None:
+def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str, first_seed: int, amount) -> None:
     wrong = next(each for each in bank(name) if each.name == mutant)
     cast = protocol(name).cast(**{**BUSY.get(name, {}), **wrong.cast, wrong.role: wrong.kind})
     nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
-    for seed in range(1, 4):
+    for seed in range(first_seed, first_seed + amount(1, soak=3)):
         check_against_a_world(cast, seed, nodes, claims)
 
 

@@ -24,7 +24,12 @@ HARMLESS_IN_STORMS = {
     "KeepsItsOwnClock": "a round that nobody else is in is followed at the next election",
 }
 """Equivalent to the reference as far as storms can see, and why; the bank's stories tell them apart."""
-OTHERS = [mutant for mutant in bank("election") if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()]
+SLOW = {"AnswersAsIfLooking"}
+OTHERS = [
+    pytest.param(mutant, marks=[pytest.mark.soak] if mutant.name in SLOW else [])
+    for mutant in bank("election")
+    if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()
+]
 
 
 @pytest.mark.parametrize("mutant", OTHERS, ids=lambda mutant: mutant.name)

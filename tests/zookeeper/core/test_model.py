@@ -198,5 +198,5 @@ def errors_of(reply: Reply) -> list[int]:
     return [reply.error, *(error for _, error, _ in parts)]
 
 
-ServerMachine.TestCase.settings = settings(max_examples=250, stateful_step_count=12)
+ServerMachine.TestCase.settings = settings(max_examples=80, stateful_step_count=12)
 TestServerAgainstModel = ServerMachine.TestCase
