@@ -285,7 +285,7 @@ def of_screen() -> Iterator[Sentence]:
     yield from (Sentence(word, "a group of possible steps") for word in STEP_GROUPS)
     yield from (Sentence(word, "a kind of event") for word in VERBS.values())
     yield from (Sentence(word, "the state of a node") for word in STATUS_SIGNS)
-    yield from of_code("tui")
+    yield from of_code("tui", "zookeeper/serve/recordings")
 
 
 def of_runs() -> Iterator[Sentence]:

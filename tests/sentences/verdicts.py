@@ -82,6 +82,7 @@ SWEEPS = (
     "these figures do not include unfinished checks",
 )
 COUNTERS = (
+    "incomplete",
     "survived",
     "refuted",
     "killed",
