@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -28,6 +27,7 @@ from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -237,7 +237,7 @@ def again(target: str, seed: int, **options: object) -> str:
     words = ["consensus-lab", "fuzz", target, "--seed", str(seed)]
     for name, value in options.items():
         words += [f"--{name}", str(value)] if value and value != STEPS else []
-    return shlex.join(words)
+    return shell_line(words)
 
 
 def told(story: Story, name: str) -> str:

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from consensus_lab.cli.plain_signs import plainer
 from consensus_lab.grading.pytest_plugin import trace_name
 from consensus_lab.language import catalogue
 from consensus_lab.language.command_lines import shell_line, shell_word, words_of
@@ -31,6 +32,10 @@ def test_a_word_is_quoted_as_cmd_and_powershell_read_it(monkeypatch: pytest.Monk
 def test_a_command_is_read_as_it_was_written(monkeypatch: pytest.MonkeyPatch, platform: str):
     monkeypatch.setattr(sys, "platform", platform)
     assert words_of(shell_line(WORDS)) == list(WORDS)
+
+
+def test_a_small_chart_keeps_its_shape_in_an_encoding_without_bars():
+    assert plainer(UnicodeEncodeError("cp1252", "▁▄▆█", 0, 4, "")) == ("_.-^", 4)
 
 
 def test_long_names_of_traces_are_cut_and_still_differ(monkeypatch: pytest.MonkeyPatch):

@@ -6,7 +6,7 @@ choices with which a `World` repeats it.
 
 A `World` would do as a simulator, and `sim.pickers.Seeded` plays one. But there every draw depends on what it is for,
 so that a user can step back and choose differently, and every step makes a new world. This simulation draws one number
-after the other and changes its state in place, which makes it 4 to 18 times as fast. Both mean the same by every event
+after the other and changes its state in place, which makes it several times as fast. Both mean the same by every event
 and fault: tests/check/fuzz/test_agreement.py plays the trail of a run in a `World` and compares them after every
 choice.
 
