@@ -253,7 +253,8 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     header = header_for(merged.cast, "a recorded ensemble", "recording")
     write(trace, merged.trace.text(header, merged.captions))
     told = f"{merged.events - merged.left_out:,} of {merged.events:,} recorded events"
-    click.echo(f"{trace}: {len(merged.trace):,} steps, with {told}; open it with: consensus-lab play {trace}")
+    opening = f"consensus-lab play {shell_word(trace)}"
+    click.echo(f"{trace}: {len(merged.trace):,} steps, with {told}; open it with: {opening}")
 
 
 @command.command(

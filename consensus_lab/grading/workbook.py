@@ -12,6 +12,7 @@ import shutil
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -183,8 +184,8 @@ class Workbook:
         folder = self.private / "backups"
         with writing(folder):
             folder.mkdir(parents=True, exist_ok=True)
-            number = 1 + sum(1 for _ in folder.glob(f"{path.stem}-*{path.suffix}"))
-            return Path(shutil.copyfile(path, folder / f"{path.stem}-{number}{path.suffix}"))
+            names = (folder / f"{path.stem}-{number}{path.suffix}" for number in count(1))
+            return Path(shutil.copyfile(path, next(name for name in names if not os.path.lexists(name))))
 
 
 def _is_writable(folder: Path) -> bool:

@@ -11,12 +11,13 @@ import os
 import shutil
 import subprocess
 import tarfile
-import tempfile
 import zipfile
+from functools import partial
 from pathlib import Path
 
 import consensus_lab
 from consensus_lab.language.catalogue import ENGLISH, languages, translations
+from consensus_lab.site.package_cache import cached
 
 VERSION = "314.0.8"
 """Of Pyodide. Its options to keep and load memory are experimental, so a new version needs a look."""
@@ -50,24 +51,22 @@ def add_laboratory(site: Path) -> str | None:
 def npm_package(name: str, version: str) -> Path | str:
     """The folder of a package, fetched by npm the first time; or a sentence on why there is none."""
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
-    folder = cache / f"{name}-{version}"
-    if folder.is_dir():
-        return folder
+    return cached(cache / f"{name}-{version}", partial(_fetch, name, version))
+
+
+def _fetch(name: str, version: str, aside: Path) -> Path | str:
     npm = shutil.which("npm")
     if npm is None:
         return "npm is not installed"
-    cache.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=cache) as aside:
-        command = [npm, "pack", "--silent", f"{name}@{version}", "--pack-destination", aside]
-        done = subprocess.run(
-            command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
-        )
-        archives = list(Path(aside).glob("*.tgz"))
-        if done.returncode or not archives:
-            return f"npm could not fetch {name}: {done.stderr.strip()[-300:]}"
-        unpack(archives[0], Path(aside, "package"))
-        Path(aside, "package").rename(folder)
-    return folder
+    command = [npm, "pack", "--silent", f"{name}@{version}", "--pack-destination", str(aside)]
+    done = subprocess.run(
+        command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
+    )
+    archives = list(aside.glob("*.tgz"))
+    if done.returncode or not archives:
+        return f"npm could not fetch {name}: {done.stderr.strip()[-300:]}"
+    unpack(archives[0], aside / "package")
+    return aside / "package"
 
 
 def unpack(archive: Path, folder: Path) -> None:

@@ -7,6 +7,9 @@ import traceback
 from itertools import count
 from pathlib import Path
 
+from rich.text import Text
+
+from consensus_lab.kernel.harmless import harmless, shortened
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
@@ -65,8 +68,8 @@ def trace_text(session: Session, branch: Branch) -> str:
 class ScreenFailed(Exception):
     """The screen has a bug. Its text says what was saved. Textual prints it in place of a traceback."""
 
-    def __rich__(self) -> str:
-        return str(self)
+    def __rich__(self) -> Text:
+        return Text(harmless(shortened(str(self))))
 
 
 def rescue(session: Session, error: Exception) -> ScreenFailed:

@@ -108,3 +108,11 @@ def test_a_lesson_is_graded_all_the_same(obstacle: str, tmp_path: Path, monkeypa
     assert done.exit_code == 1
     assert "0 of 2 points" in done.output
     assert len(done.stderr.splitlines()) <= 1
+
+
+def test_a_backup_never_replaces_another(book: Workbook) -> None:
+    first, second = book.back_up(book.exercise), book.back_up(book.exercise)
+    second.write_text("my best try")
+    first.unlink()
+    book.reset()
+    assert second.read_text() == "my best try"

@@ -11,9 +11,11 @@ from xml.etree import ElementTree
 import pytest
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.zookeeper.serve.background import serving
 from tests.cli.test_commands import invoke
 from tests.patience import PATIENCE
+from tests.zookeeper.serve.ensemble.test_recordings import RECORDED
 
 HOSTILE = "mark\x1b]0;title\x07\x9b2J\u202e\x08"
 ACTS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202e]")
@@ -190,3 +192,8 @@ def test_the_shell_gives_a_pipe_the_data_of_a_node_as_it_is(tmp_path: Path) -> N
         lines = ("-c", f"create /a '{HOSTILE}'", "-c", "get /a")
         done = invoke("zk", "shell", f"127.0.0.1:{server.port}", *lines)
     assert done.stdout_bytes.endswith(f"\n{HOSTILE}\n".encode()), done.output
+
+
+def test_a_command_that_is_printed_has_its_file_as_one_word() -> None:
+    shown = invoke("zk", "merge", *map(str, RECORDED), "--trace", "a b;c.trace").output
+    assert words_of(shown.partition("open it with: ")[2]) == ["consensus-lab", "play", "a b;c.trace"]

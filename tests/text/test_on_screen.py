@@ -1,17 +1,19 @@
 """On the screen, users' text is neither markup nor a command to the terminal."""
 
 import ast
+import io
 from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar
 
 import pytest
+from rich.console import Console
 from textual.command import DiscoveryHit, Hit
 
 from consensus_lab.kernel import Cast, Context, Process, invariant, message, upon
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.palette import SteppingCommands
-from consensus_lab.tui.saving import save_as_test
+from consensus_lab.tui.saving import ScreenFailed, save_as_test
 from consensus_lab.tui.screens.dialog import ChooseDialog
 from tests.text.test_commands import ACTS
 from tests.tui.screens import do, on_screen, running, screen_text, session_of, settled
@@ -75,3 +77,10 @@ def test_a_title_cannot_break_the_python_file_that_it_is_saved_in(
     Path("story.txt").write_text("title: In C:\\Users\\Nadia\nprotocol: two-phase-commit\n\ncrash p1\n")
     saved = save_as_test(open_session("story.txt", step=1))
     assert "In C:\\Users\\Nadia" in ast.get_docstring(ast.parse(saved.read_text("utf-8")))
+
+
+def test_the_message_of_a_failure_of_the_screen_is_text() -> None:
+    console = Console(file=io.StringIO())
+    console.print(ScreenFailed(TEXT))
+    assert MARKUP in console.file.getvalue()
+    assert not ACTS.search(console.file.getvalue())

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
 from typing import Any, Protocol
 
+from consensus_lab.kernel.harmless import shortened
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
@@ -92,9 +93,9 @@ class Standalone(Statistics):
         folders = dict.fromkeys(str(path.parent.absolute()) for path in (settings.snapshot_dir, settings.log_dir))
         LOG.info("configuration: %s; data in %s", self.config.path or "the embedded default", " and ".join(folders))
         if self.config.strangers:
-            LOG.warning("configuration: these keys have no effect: %s", ", ".join(self.config.strangers))
+            LOG.warning("configuration: these keys have no effect: %s", shortened(", ".join(self.config.strangers)))
         for remark in (*self.config.remarks, *unknown_providers(self.config)):
-            LOG.warning("configuration: %s", remark)
+            LOG.warning("configuration: %s", shortened(remark))
         self.users = self._read_users()
         self.words = four_letter.allowed_words(settings.four_letter_words, read_only_mode=settings.read_only_mode)
 
