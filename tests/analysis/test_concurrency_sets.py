@@ -20,6 +20,7 @@ def test_in_two_phase_commit_others_may_have_committed_while_a_participant_is_re
     assert in_doubt == ["participant READY"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("participants", [1, 2, 3])
 def test_in_three_phase_commit_no_state_blocks(participants: int):
     assert [name for name, each in by_name("three-phase-commit", participants).items() if each.blocks] == []
@@ -50,6 +51,7 @@ def test_states_are_listed_in_their_order_and_the_coordinator_first():
     ]
 
 
+@pytest.mark.long
 def test_more_participants_change_nothing():
     for protocol in ("two-phase-commit", "three-phase-commit"):
         assert structure(protocol, 2) == structure(protocol, 3)

@@ -131,6 +131,7 @@ def judged(*words: object) -> Result:
     return CliRunner().invoke(main, ["linearizable", *map(str, words)])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in scenario_files() if name.startswith("multi-paxos/")])
 def test_a_story_is_linearizable_unless_it_shows_how_one_is_not(name: str) -> None:
     """The claim of the protocol, which looks inside, and the checker, which does not, agree."""
@@ -158,6 +159,7 @@ def test_a_protocol_without_clients_has_no_history() -> None:
     assert "paxos has no calls of clients; histories can be taken from runs of multi-paxos" in shown.output
 
 
+@pytest.mark.long
 def test_a_run_on_real_processes_is_recorded_as_its_clients_see_it() -> None:
     """A call is recorded before it is made, and an answer once it has come: the real interval lies within."""
     recorder = Recorder(time.monotonic_ns)

@@ -85,6 +85,7 @@ def offered(world: World, left: dict[type, int]) -> set[str]:
 orders = st.sampled_from([None, lambda one, other: False, lambda one, other: one.node < "b" or other.node < "b"])
 
 
+@pytest.mark.long
 @given(casts, orders, st.lists(st.integers(0, 999), min_size=10, max_size=40))
 def test_the_search_and_the_world_agree_state_by_state(played: Cast, order: Commute | None, picks: list[int]) -> None:
     space = Space(played, EVERYTHING[played.links], commute=order)
@@ -98,6 +99,7 @@ def test_the_search_and_the_world_agree_state_by_state(played: Cast, order: Comm
         assert space.encode(world, used(space, space.after(state, move))) == space.after(state, move)
 
 
+@pytest.mark.long
 @given(st.lists(st.integers(0, 999), min_size=10, max_size=40))
 def test_a_trail_on_a_set_network_is_one_on_a_bag_with_duplicates(picks: list[int]) -> None:
     space = Space(two_phase.cast(3), Bound(network="set", skip_ignored=True))

@@ -23,6 +23,7 @@ def invoke(*arguments: str) -> Result:
     return CliRunner().invoke(main, ["check", *arguments])
 
 
+@pytest.mark.long
 def test_a_protocol_is_proved_within_a_bound() -> None:
     shown = invoke("two-phase-commit", "--crashes", "1")
     assert shown.exit_code == 0
@@ -71,6 +72,7 @@ def test_a_limit_is_neither_proof_nor_refutation() -> None:
     assert "ended by: the limit of 500 states" in shown.output
 
 
+@pytest.mark.long
 def test_depth_first_search_can_prove_and_random_walks_cannot() -> None:
     deep = invoke("two-phase-commit", "--cast", "participants=1", "--order", "depth")
     assert deep.exit_code == 0
@@ -99,6 +101,7 @@ def test_the_live_line_has_states_speed_depth_frontier_and_memory() -> None:
     assert line.endswith(" MB")
 
 
+@pytest.mark.long
 def test_the_trail_does_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
     found = {searched(tmp_path, seed) for seed in ("1", "2", "3")}
     assert len(found) == 1
@@ -170,6 +173,7 @@ def test_a_field_that_cannot_be_kept_is_a_sentence_and_exit_code_2(tmp_path: Pat
     assert "Mine.log holds a TextIOWrapper, which cannot be compared by value" in shown.output
 
 
+@pytest.mark.long
 def test_an_endless_run_is_found_and_can_be_replayed(traces: Path) -> None:
     shown = invoke("paxos", "--cast", "acceptors=1,learners=1", "--eventually", "decided")
     assert shown.exit_code == 1
@@ -184,6 +188,7 @@ def test_three_phase_commit_is_shown_not_to_block_where_two_phase_commit_does() 
     assert invoke("two-phase-commit", *asked).exit_code == 1
 
 
+@pytest.mark.long
 def test_blocked_nodes_are_found() -> None:
     shown = invoke("two-phase-commit", "--crashes", "1", "--blocked")
     assert shown.exit_code == 1
@@ -214,6 +219,7 @@ def test_an_invalid_goal_gets_a_sentence_and_exit_code_2(arguments: list[str], s
     assert says in shown.output
 
 
+@pytest.mark.long
 def test_the_coverage_is_shown_on_request() -> None:
     shown = invoke("two-phase-commit", "--crashes", "1", "--coverage")
     assert shown.exit_code == 0

@@ -62,6 +62,7 @@ SPACES = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", SPACES)
 def test_both_engines_find_the_same_number_of_states(name: str) -> None:
     cast, bound, options = SPACES[name]
@@ -70,6 +71,7 @@ def test_both_engines_find_the_same_number_of_states(name: str) -> None:
     assert numpy.stopped == python.stopped is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("values", "ballots"), [(1, 2), (2, 2)])
 def test_both_engines_agree_for_a_model_with_its_own_moves(values: int, ballots: int) -> None:
     spaces = (paxos_tla.space(values, ballots) for _ in BOTH)
@@ -122,6 +124,7 @@ def heard_enough(view: Any) -> bool:
 LENGTHS = ("CommitsWithAMajority", "CountsMessagesInsteadOfVoters", "WritesLazily", "AbortsAfterACrash")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", LENGTHS)
 def test_both_engines_falsify_by_a_trail_of_one_length(name: str) -> None:
     mutant = next(mutant for mutant in MUTANTS if mutant.name == name)
@@ -229,6 +232,7 @@ def test_moves_that_are_put_together_from_pieces_are_the_moves_of_the_space(name
     is_made_of_pieces(cast, bound, commute=options.get("commute"))
 
 
+@pytest.mark.long
 @settings(max_examples=12)
 @given(bounds, st.integers(1, 3))
 def test_moves_from_pieces_are_right_with_every_kind_of_fault(drawn: tuple[Links, Bound], size: int) -> None:

@@ -85,6 +85,7 @@ def test_a_goal_that_raises_is_not_reached() -> None:
     assert "failed with LookupError: no such thing, and no node can make progress" in str(refused.value)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("question", [[], ["--eventually", "coordinator decided"]], ids=str)
 def test_an_endless_rule_is_named_after_ctrl_c(question: list[str], tmp_path: Path) -> None:
     target = mine(tmp_path, "print('here', flush=True)\n        while True: pass")

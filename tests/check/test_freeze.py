@@ -58,6 +58,7 @@ values = st.recursive(
 )
 
 
+@pytest.mark.long
 @given(values)
 def test_a_copy_freezes_like_its_original(value: Any) -> None:
     assert freeze(own(value)) == freeze(value)

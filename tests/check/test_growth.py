@@ -1,5 +1,7 @@
 """When a search reaches its limit, the verdict names the fields that were still growing, with their curves."""
 
+import pytest
+
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, as_invariant
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
@@ -34,6 +36,7 @@ def test_a_finished_search_names_no_growing_field() -> None:
     assert search(make_cast("two-phase-commit", ())).growing == ()
 
 
+@pytest.mark.long
 def test_in_paxos_it_is_the_ballot_with_all_that_remembers_it_and_not_the_state() -> None:
     blamed = [growth.field for growth in search(make_cast("paxos", (("proposers", "2"),)), states=20_000).growing]
     assert blamed[0] == "ballot"

@@ -43,6 +43,7 @@ def choices(verdict: Verdict) -> list[str]:
     return [str(step.choice) for step in verdict.story.trace] if verdict.story else []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @settings(max_examples=40)
 @example([("something is decided", True), ("p1 is up", False), ("the coordinator has two records", True)])
@@ -122,6 +123,7 @@ READ: dict[str, Callable[[View], object]] = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @pytest.mark.parametrize("what", READ)
 def test_a_claim_is_asked_once_for_each_value_of_what_it_reads(engine: Engine, what: str) -> None:

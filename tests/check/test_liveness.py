@@ -50,6 +50,7 @@ def test_two_phase_commit_blocks_when_its_coordinator_crashes() -> None:
     assert "1 crash, and no node restarts; a timer fires only when nothing else can happen" in str(verdict)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("crashes", [1, 2])
 @pytest.mark.parametrize("variant", ["skeen", "course", "termination"])
 def test_three_phase_commit_does_not_while_there_are_only_crashes(variant: str, crashes: int) -> None:
@@ -57,6 +58,7 @@ def test_three_phase_commit_does_not_while_there_are_only_crashes(variant: str, 
     assert decided(cast, crashes=crashes, timers="late", recover=False).ruling is Ruling.PROVED
 
 
+@pytest.mark.long
 def test_two_proposers_of_paxos_duel_for_ever_though_every_message_arrives() -> None:
     loop = refuted(paxos.cast(2, 1, 1)).story
     assert isinstance(loop, LoopStory)
@@ -155,6 +157,7 @@ def test_a_goal_reached_on_every_way_is_proof_within_the_bound() -> None:
     assert explore(counters()).eventually(lambda view: view.processes["b"].count).proved  # type: ignore[attr-defined]
 
 
+@pytest.mark.long
 def test_a_limit_that_was_hit_never_passes_as_proof() -> None:
     with pytest.raises(NotProved) as refused:
         decided(paxos.cast(2, 3, 1), states=5_000)
@@ -202,6 +205,7 @@ def test_an_unknown_fairness_is_refused() -> None:
 # -- how it is told ----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_loop_is_saved_as_a_trace_with_two_rounds(traces: Path) -> None:
     cast = paxos.cast(2, 1, 1)
     loop = refuted(cast).story

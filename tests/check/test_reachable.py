@@ -1,5 +1,7 @@
 """The search reaches every world and each once, by a shortest way, and does not go on for ever."""
 
+import pytest
+
 from consensus_lab.check import reachable
 from consensus_lab.kernel import Cast
 from consensus_lab.protocols import three_phase_commit, two_phase_commit
@@ -64,6 +66,7 @@ def test_at_the_limit_it_stops_with_an_error():
     assert not explored.complete
 
 
+@pytest.mark.long
 def test_the_shortest_split_of_three_phase_commit_has_ten_steps_and_no_fault_but_patience():
     """Seven of them besides the disk's three: a message too slow is all it takes."""
     explored = reachable(start(three_phase_commit.cast(2)), {"fire": 2})

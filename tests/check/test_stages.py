@@ -42,6 +42,7 @@ def test_the_trail_leads_through_the_stage_from_the_very_beginning(engine: Any) 
     assert "; only after somebody has counted one; until then: no faults" in str(refused.value)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_faults_may_be_kept_for_the_later_stage(engine: Any) -> None:
     played = two_phase_commit.cast(2)
@@ -55,6 +56,7 @@ def test_faults_may_be_kept_for_the_later_stage(engine: Any) -> None:
     assert verbs.index("sync" if "sync" in verbs else "deliver") < verbs.index("crash")
 
 
+@pytest.mark.long
 def test_faults_of_an_earlier_stage_count_for_the_bound() -> None:
     crashed = explore(two_phase_commit.cast(2), crashes=1).until(lambda view: len(view.processes) < 3)
     assert crashed.always(lambda view: len(view.processes) > 1).proved

@@ -28,6 +28,7 @@ def falsify(mutant: Mutant) -> Falsified:
     return refused.value
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
 def test_every_unsafe_mutant_is_falsified_by_a_trail_of_known_length_that_replays(mutant: Mutant, traces: Path) -> None:
     story = falsify(mutant).verdict.story
@@ -103,6 +104,7 @@ def test_an_effect_follows_on_its_cause_and_no_two_threads_of_the_story_mix() ->
     assert causal_order(played, mixed) == [0, 1, 3, 2, 4]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
 def test_a_story_is_in_causal_order(mutant: Mutant) -> None:
     verdict = falsify(mutant).verdict

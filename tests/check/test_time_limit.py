@@ -66,6 +66,7 @@ def test_a_search_with_slow_claims_ends_within_a_second_of_its_limit(engine: str
     assert_in_time(clock, exploration(clock, engine=engine).judge(Always((as_invariant(clock.slow),))))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("order", ["depth_first", "walking"])
 def test_so_does_a_search_that_follows_single_runs(order: str) -> None:
     clock = WallClock()
@@ -73,6 +74,7 @@ def test_so_does_a_search_that_follows_single_runs(order: str) -> None:
     assert_in_time(clock, search.judge(Always((as_invariant(clock.slow),))))
 
 
+@pytest.mark.long
 def test_so_does_a_search_for_runs_without_end() -> None:
     clock = WallClock()
     search = replace(exploration(clock), sees=None)
@@ -87,6 +89,7 @@ def test_the_time_that_a_command_has_taken_before_the_search_counts() -> None:
     assert clock.now - 1_000 < 1.5
 
 
+@pytest.mark.long
 def test_a_search_that_begins_again_in_numpy_and_has_no_time_left_tells_how_far_it_came() -> None:
     clock = WallClock()
 

@@ -27,6 +27,7 @@ def committed(view: View) -> bool:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", [name for name in VARIANTS if name != "paxos-commit"])
 @pytest.mark.parametrize("unwilling", [(), ("p1",)], ids=["all willing", "p1 unwilling"])
 def test_it_is_safe_with_any_single_crash(variant: str, unwilling: tuple[str, ...]) -> None:
@@ -47,6 +48,7 @@ EACH_HAS_HEARD_OTHER_VOTES = """
 """
 
 
+@pytest.mark.long
 def test_three_coordinators_with_different_votes_decide_alike() -> None:
     """With ballots that count up for ever the space has no end: this is seven steps of it, from where it matters."""
     played = two_phase_commit.cast(2, variant="paxos-commit")
@@ -55,6 +57,7 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
     assert verdict.progress.distinct == 37_463
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("links", "bound", "distinct"),
     [
@@ -85,6 +88,7 @@ def test_it_does_commit() -> None:
     assert not any(step.choice.fault for step in verdict.story.trace)
 
 
+@pytest.mark.long
 def test_without_crashes_no_node_is_blocked() -> None:
     explore(two_phase_commit.cast(2), losses=1).quiescent(unblocked)
 

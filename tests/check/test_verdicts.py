@@ -155,6 +155,7 @@ def test_an_interrupt_keeps_the_results_so_far() -> None:
     assert verdict.progress.distinct > 20
 
 
+@pytest.mark.long
 def test_a_lost_disk_can_break_a_promise() -> None:
     """Nothing protects a protocol from that; a search says how soon it shows."""
     assert explore(cast(2), crashes=1).always().proved

@@ -90,6 +90,7 @@ def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name:
     assert forked
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["CommitsWithAMajority", "WritesLazily", "AbortsAfterACrash"])
 def test_several_workers_find_the_same_counterexample(name: str) -> None:
     mutant = next(mutant for mutant in MUTANTS if mutant.name == name)
@@ -105,6 +106,7 @@ def reads_more_late(view: Any) -> bool:
     return view.processes["a"].count < 2 or view.processes["b"].count < 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "claim", [Always((as_invariant(reads_more_late),)), Sometimes(lambda view: view.processes["a"].count == 3)]
 )

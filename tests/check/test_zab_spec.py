@@ -8,6 +8,7 @@ from tests.check.models.zab_spec_properties import Counts, search
 from tests.check.models.zab_spec_state import History, Received, State, last_zxid
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("servers", "bounds", "counts"),
     [
@@ -34,6 +35,7 @@ def test_half_of_the_servers_are_no_quorum(monkeypatch: pytest.MonkeyPatch) -> N
     assert "should_not_be_triggered" in found.broken
 
 
+@pytest.mark.long
 def test_a_leader_that_starts_from_the_oldest_history_breaks_prefix_consistency(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

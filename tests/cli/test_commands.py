@@ -33,6 +33,7 @@ def test_help_imports_neither_screen_nor_graphs_nor_asyncio() -> None:
     assert not imported & set(HEAVY)
 
 
+@pytest.mark.long
 def test_playing_without_a_screen_needs_no_screen() -> None:
     imported = imported_by("from consensus_lab.cli import main; main(['run', 'two-phase-commit/commits'])")
     assert "consensus_lab.sim.world" in imported
@@ -298,6 +299,7 @@ def test_a_replay_names_the_first_line_that_differs(tmp_path: Path) -> None:
     assert shown.exit_code == 1
 
 
+@pytest.mark.long
 def test_an_adversary_may_pick_instead_of_the_script():
     shown = invoke("run", "paxos/duel", "--picker", "flp", "--steps", "150", "--quiet")
     assert shown.exit_code == 0

@@ -50,6 +50,7 @@ def test_the_report_lists_the_faults_of_surviving_seeds(fuzz):
         assert words in told
 
 
+@pytest.mark.long
 def test_clients_write_by_default(fuzz, tmp_path: Path):
     (tmp_path / "mine.py").write_text(HASTY_PEER)
     assert "Txn(" in succeeded(fuzz("mine.py:Alone", "--seeds", "50", "--faults", "crash"), 1)
@@ -74,6 +75,7 @@ def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
     assert "Look at it: consensus-lab play " in told
 
 
+@pytest.mark.long
 def test_several_processes_come_to_the_same_as_one(fuzz):
     told = [succeeded(fuzz("two-phase-commit", "--seeds", "150", "--workers", number), 0) for number in ("1", "2")]
     assert "150 seeds survived" in told[1]
@@ -81,6 +83,7 @@ def test_several_processes_come_to_the_same_as_one(fuzz):
     assert one == two
 
 
+@pytest.mark.long
 def test_a_failing_seed_is_shrunk_saved_and_can_be_repeated(fuzz, tmp_path: Path):
     told = succeeded(fuzz("paxos", "--cast", MUTANT, "--faults", "crash,loss"), 1)
     assert "refuted, " in told
@@ -101,6 +104,7 @@ def test_an_error_in_a_rule_is_reported_with_the_run_that_leads_to_it(fuzz, tmp_
     assert "the next step" in told
 
 
+@pytest.mark.long
 def test_seeds_in_which_nothing_is_decided_prove_nothing(fuzz):
     (Path("mute.py")).write_text(MUTE)
     told = succeeded(fuzz("mute.py:Mute", "--seeds", "20", "--faults", "loss"), 3)

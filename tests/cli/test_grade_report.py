@@ -8,6 +8,8 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson
 
+pytestmark = pytest.mark.long
+
 SHIPPED = (find_lesson("ping").folder / "exercise.py").read_text("utf-8")
 
 

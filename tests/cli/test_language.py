@@ -58,6 +58,7 @@ def test_the_language_is_that_of_the_locale_unless_it_is_said(monkeypatch, varia
     assert catalogue.wanted() == language
 
 
+@pytest.mark.long
 def test_the_option_stands_before_the_command_or_after_it():
     in_chinese = said("--lang", "zh", *RUN)
     assert in_chinese == said(*RUN, "--lang", "zh") == said(*RUN, LANG="zh_CN.UTF-8")
@@ -65,6 +66,7 @@ def test_the_option_stands_before_the_command_or_after_it():
     assert said(*RUN) == said("--lang", "en", *RUN, LANG="zh_CN.UTF-8")
 
 
+@pytest.mark.long
 def test_who_reads_english_does_not_wait_for_the_translations():
     program = "import sys; from consensus_lab.cli import main; main(['scenarios', 'ping'], standalone_mode=False)"
     program += "; sys.exit('polib' in sys.modules)"
@@ -90,6 +92,7 @@ def test_things_are_counted(chinese):
     assert sentences.counted(1, "message") == "1 条消息"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "words"),
     [

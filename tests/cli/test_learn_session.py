@@ -44,6 +44,7 @@ def write(session: LearnSession, solved: bool) -> None:
     session.book.exercise.write_text(text.replace("raise NotImplementedError(", "return str("), "utf-8")
 
 
+@pytest.mark.long
 def test_an_exercise_is_shown_with_its_question_and_the_keys(session: LearnSession):
     text = shown(session)
     assert "Two-phase commit   exercise 6 of 7" in text
@@ -52,6 +53,7 @@ def test_an_exercise_is_shown_with_its_question_and_the_keys(session: LearnSessi
     assert "CountingCoordinator" not in text, "only the present exercise is shown"
 
 
+@pytest.mark.long
 def test_a_saved_file_is_graded_and_the_next_exercise_is_named(session: LearnSession):
     assert not session.is_saved
     write(session, solved=True)
@@ -64,6 +66,7 @@ def test_a_saved_file_is_graded_and_the_next_exercise_is_named(session: LearnSes
     assert session.exercise.number == 7, "the next one that has not passed"
 
 
+@pytest.mark.long
 def test_after_the_last_exercise_comes_the_next_lesson(session: LearnSession):
     write(session, solved=True)
     session.book.remember(passed=[exercise.name for exercise in session.book.lesson.exercises if exercise.number != 6])
@@ -84,6 +87,7 @@ def test_after_the_last_lesson_no_next_one_is_named(tmp_path: Path):
     assert "That was the last lesson." in shown(session)
 
 
+@pytest.mark.long
 def test_hints_are_shown_one_at_a_time_and_the_list_shows_passed_exercises(session: LearnSession):
     press(session, "h")
     assert "(2 more: press h again)" in shown(session)
@@ -95,6 +99,7 @@ def test_hints_are_shown_one_at_a_time_and_the_list_shows_passed_exercises(sessi
     assert session.exercise.name == "PromisingParticipant"
 
 
+@pytest.mark.long
 def test_a_reset_asks_for_confirmation(session: LearnSession):
     write(session, solved=False)
     wrong = session.book.exercise.read_text("utf-8")
@@ -112,6 +117,7 @@ def language(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) ->
     speak({})
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("language")
 def test_the_screen_opens_where_the_failure_is(session: LearnSession, monkeypatch: pytest.MonkeyPatch):
     opened: list[str] = []
@@ -121,6 +127,7 @@ def test_the_screen_opens_where_the_failure_is(session: LearnSession, monkeypatc
     assert command.startswith("play 01_two_phase_commit/.consensus-lab/Forecast-")
 
 
+@pytest.mark.long
 def test_without_a_terminal_the_present_exercise_is_graded_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     none = CliRunner().invoke(main, ["learn"])
@@ -133,6 +140,7 @@ def test_without_a_terminal_the_present_exercise_is_graded_once(tmp_path: Path, 
     assert "Forecast.foretell: " in graded.output
 
 
+@pytest.mark.long
 def test_a_deleted_file_is_named_and_can_be_had_again(session: LearnSession):
     session.book.exercise.unlink()
     session.grade()

@@ -277,11 +277,13 @@ def shell(command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
 
 
+@pytest.mark.long
 def test_a_disk_that_is_full_ends_in_a_sentence() -> None:
     shown = shell("consensus-lab run two-phase-commit/commits > /dev/full")
     assert (shown.returncode, shown.stderr) == (1, "consensus-lab: standard output: No space left on device\n")
 
 
+@pytest.mark.long
 def test_without_standard_output_the_work_is_still_done() -> None:
     for command, code in (("run two-phase-commit/commits", 0), ("play", 2), ("scenarios", 0)):
         shown = shell(f"consensus-lab {command} >&-")
@@ -289,6 +291,7 @@ def test_without_standard_output_the_work_is_still_done() -> None:
         assert "Traceback" not in shown.stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("command", ["run two-phase-commit/commits", "scenarios", "lint --help"])
 def test_a_closed_pipe_ends_the_command_without_an_error(command: str) -> None:
     """The shell says 141 of whoever died of a closed pipe, as `git log` does."""
@@ -296,6 +299,7 @@ def test_a_closed_pipe_ends_the_command_without_an_error(command: str) -> None:
     assert shown.stderr == "141\n"
 
 
+@pytest.mark.long
 def test_a_port_that_is_in_use_is_named_before_the_screen_is_served() -> None:
     pytest.importorskip("textual_serve")
     with socket.socket() as taken:

@@ -19,6 +19,7 @@ main()
 LESSON = "01_two_phase_commit"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("arguments", "file"),
     [(["learn", "pack", LESSON, "ada"], f"ada-{LESSON}.zip"), (["kit", "gradescope", LESSON, "kit.zip"], "kit.zip")],

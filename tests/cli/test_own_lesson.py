@@ -34,6 +34,7 @@ def test_the_next_lesson_gets_the_next_number(lesson: Path):
     assert "01_NAME, or 02_NAME if there is a lesson 01" in " ".join(invoke("new", "lesson", "--help").output.split())
 
 
+@pytest.mark.long
 def test_a_new_lesson_passes_its_check(lesson: Path):
     checked = invoke("lesson", "check", lesson, "VotingServer")
     assert checked.exit_code == 0, checked.output
@@ -49,6 +50,7 @@ def test_a_new_lesson_is_found_by_the_name_that_was_typed(lesson: Path, name: st
     assert "conftest.py is missing" in invoke("lesson", "check", name).output
 
 
+@pytest.mark.long
 def test_a_folder_that_a_teacher_hands_out_is_enough(lesson: Path, monkeypatch: pytest.MonkeyPatch):
     invoke("learn", "start", lesson, "handed_out")
     shutil.rmtree(lesson)
@@ -96,6 +98,7 @@ def test_an_incomplete_lesson_is_reported_with_the_missing_parts(lesson: Path):
     assert (checked.exit_code, "hints.md is missing" in checked.output) == (1, True)
 
 
+@pytest.mark.long
 def test_a_students_copy_is_graded_and_its_traces_replay(lesson: Path):
     assert invoke("learn", "start", lesson, "student").exit_code == 0
     student = Path("student")
@@ -110,6 +113,7 @@ def test_a_students_copy_is_graded_and_its_traces_replay(lesson: Path):
     assert "✗ ONE LEADER (no two servers lead): s1 and s2 both lead" in invoke("replay", trace).output
 
 
+@pytest.mark.long
 def test_no_exercise_can_import_the_solution(lesson: Path):
     answer = Path("alice.py")
     answer.write_text((lesson / "exercise.py").read_text("utf-8") + "\nfrom solution import VotingServer\n", "utf-8")

@@ -41,6 +41,7 @@ GOOD = ("my_raft/my_raft.py", "my_raft/my_raft.py:Server", "my_raft/story.txt")
 BAD = "my_raft/forgetful.py:Forgetful"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("target", GOOD)
 @pytest.mark.parametrize(
     "words",
@@ -65,6 +66,7 @@ def test_the_stories_beside_it_are_listed(here: Path) -> None:
     assert "has no scenarios yet; 'consensus-lab run" in invoke("scenarios", "my_raft/my_raft.py").output
 
 
+@pytest.mark.long
 def test_lint_reads_and_runs_it(here: Path) -> None:
     shown = invoke("lint", "my_raft/my_raft.py")
     assert (shown.exit_code, shown.output) == (0, "nothing found\n")
@@ -112,6 +114,7 @@ def test_the_screen_opens_it(here: Path, target: str) -> None:
     assert session.steps
 
 
+@pytest.mark.long
 def test_a_wrong_class_is_refuted_and_its_trace_opens_everywhere(here: Path) -> None:
     found = invoke("check", BAD, "--crashes", 1)
     assert found.exit_code == 1, found.output

@@ -127,6 +127,7 @@ def test_real_processes_decide_the_same(shape: str, decision: str) -> None:
 # -- check, fuzz and sweep --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
 def test_check_proves_the_right_one_and_refutes_the_wrong_one(shape: str, engine: str) -> None:
@@ -156,6 +157,7 @@ def test_the_goal_names_the_nodes_that_it_is_about() -> None:
     assert "(every node that is up has decided)" in said("check greeters.py --eventually decided")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("shape", SHAPES)
 def test_fuzz_passes_the_right_one_and_refutes_the_wrong_one(shape: str) -> None:
     assert said(f"fuzz {shape} --seeds 30", 3 if shape in NEVER_DECIDE else 0).startswith("30 seeds survived")
@@ -189,6 +191,7 @@ def test_fuzz_proves_no_invariant_after_a_claim_about_the_end_has_failed() -> No
     assert "proved" not in found
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
 def test_a_sweep_agrees_with_fuzz_and_check(shape: str) -> None:
     assert "5 survived" in said(f"sweep seeds {shape} --seeds 5 --workers 1")

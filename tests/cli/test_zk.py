@@ -20,6 +20,8 @@ from tests.zookeeper.serve.apache import Apache, reserved_port, wait_until_it_se
 from tests.zookeeper.serve.serving import config_in, serving
 from tests.zookeeper.serve.wire import OPEN, Closed, Wire
 
+pytestmark = pytest.mark.long
+
 COMMAND = [sys.executable, "-m", "consensus_lab", "zk", "serve"]
 STEPS = "configuration, purge task, statistics, data, network, session tracker, processors, metrics, serving"
 

@@ -64,6 +64,7 @@ def test_a_condition_is_left_out():
     assert "return" not in found["without the condition d"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
 def test_every_change_to_a_solution_gives_a_different_rule(lesson):
     for exercise in lesson.exercises:

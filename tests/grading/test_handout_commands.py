@@ -14,6 +14,7 @@ COMMAND = re.compile(r"^consensus-lab ((?:check|zk run) exercise\.py:.+?) +#", r
 COMMANDS = [(lesson, command) for lesson in lessons() for command in COMMAND.findall(lesson.read("README.md"))]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("lesson", "command"), COMMANDS, ids=lambda value: getattr(value, "name", value))
 def test_a_right_answer_passes(lesson: Lesson, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)

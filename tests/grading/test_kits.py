@@ -57,6 +57,7 @@ def grade(home: Path) -> dict:
     return json.loads((home / "results" / "results.json").read_text("utf-8"))
 
 
+@pytest.mark.long
 def test_gradescope_gets_a_result_for_each_test_and_the_hidden_ones(home: Path):
     (home / "submission" / "exercise.py").write_text(LESSON.read("exercise.py"), "utf-8")
     told = grade(home)
@@ -65,12 +66,14 @@ def test_gradescope_gets_a_result_for_each_test_and_the_hidden_ones(home: Path):
     assert all({"name", "score", "max_score", "output"} <= test.keys() for test in told["tests"])
 
 
+@pytest.mark.long
 def test_gradescope_gets_a_message_for_an_invalid_submission(home: Path):
     assert grade(home)["output"] == "It could not be graded: hand in one file, exercise.py; here is no Python file"
     (home / "submission" / "mine.py").write_text("def (\n", "utf-8")
     assert "mine.py, line 1: SyntaxError" in grade(home)["output"]
 
 
+@pytest.mark.long
 def test_the_gradescope_kit_installs_all_dependencies(home: Path):
     needed = (home / "source" / "requirements.txt").read_text("utf-8")
     assert "textual" in needed
@@ -78,6 +81,7 @@ def test_the_gradescope_kit_installs_all_dependencies(home: Path):
     subprocess.run(["bash", "-n", str(home / "source" / "setup.sh")], check=True)
 
 
+@pytest.mark.long
 def test_the_github_kit_has_a_workflow_that_grades_each_push(tmp_path: Path):
     repository = tmp_path / "assignment"
     made = CliRunner().invoke(main, ["kit", "github", "05", str(repository), "--package", "consensus-lab @ file:///x"])
@@ -109,6 +113,7 @@ def test_the_result_for_github_fits_into_an_environment_variable(letter: str):
     assert json.loads(classroom(Report("05_election", "exercise.py", (failed,))))["tests"][0]["message"] == message
 
 
+@pytest.mark.long
 def test_the_github_kit_brings_this_package_and_a_lesson_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """GitHub installs it though no index has it. The students cannot change its tests, nor read its solutions."""
     monkeypatch.chdir(tmp_path)

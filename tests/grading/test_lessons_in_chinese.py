@@ -31,6 +31,7 @@ def test_the_chinese_hints_are_found_by_the_names_of_the_exercises(lesson: Lesso
     assert named == [exercise.name for exercise in lesson.exercises]
 
 
+@pytest.mark.long
 def test_the_reasons_of_each_solution_are_chinese():
     solved = [(lesson, exercise) for lesson in lessons() for exercise in lesson.exercises]
     with speaking("zh"):

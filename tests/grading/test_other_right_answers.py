@@ -8,6 +8,8 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from tests.grading.lessons import started
 
+pytestmark = pytest.mark.long
+
 NEXT_BALLOT = "max(self.ballot, self.seen).next(ctx.me)"
 OTHERS = {
     "it leaves out ballots": ("paxos", "RestartedProposer", NEXT_BALLOT, f"{NEXT_BALLOT}.next(ctx.me)"),

@@ -179,6 +179,7 @@ print(render(frozenset("zyxwvutsrqponmlkjihgfedcba")), render({"b": frozenset({"
 """
 
 
+@pytest.mark.long
 def test_the_text_does_not_depend_on_the_hash_seed():
     told = {
         subprocess.run(

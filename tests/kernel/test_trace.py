@@ -85,6 +85,7 @@ def test_a_caption_of_two_lines_is_two_captions():
     assert read(Trace().text(HEADER, {0: ["one\ntwo"]})).captions == {0: ["one", "two"]}
 
 
+@pytest.mark.long
 @given(st.dictionaries(st.from_regex(r"[a-z_]+", fullmatch=True), st.from_regex(r"[\w.+:/]*", fullmatch=True)))
 def test_a_casts_parameters_read_back(parameters: dict[str, str]):
     assert dict(read_parameters(write_parameters(parameters.items()))) == parameters

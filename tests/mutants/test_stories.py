@@ -12,6 +12,8 @@ from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.sim.pickers import Seeded
 
+pytestmark = pytest.mark.long
+
 EVERY = [
     pytest.param(name, mutant, id=f"{name}-{mutant.name}") for name in protocols_with_bank() for mutant in bank(name)
 ]

@@ -68,6 +68,7 @@ def typed(value: Any) -> Any:
     return kind, value
 
 
+@pytest.mark.long
 @given(values)
 def test_every_value_survives_with_the_types_of_all_its_parts(value: Any):
     assert typed(CODEC.decode(CODEC.encode(value))) == typed(value)
@@ -78,6 +79,7 @@ def test_equal_values_have_equal_bytes_so_that_no_run_depends_on_the_order_of_a_
     assert CODEC.encode(CODEC.decode(CODEC.encode(value))) == CODEC.encode(value)
 
 
+@pytest.mark.long
 @given(st.lists(values, max_size=4))
 def test_values_on_separate_lines_can_be_read_at_once(several: list[Any]):
     lines = list(map(CODEC.encode, several))

@@ -141,6 +141,7 @@ def flat(kept: Sequence[Sequence[Any]]) -> tuple[Any, ...]:
     return tuple(record for batch in kept for record in batch)
 
 
+@pytest.mark.long
 @given(batches, st.data())
 def test_any_beginning_of_a_journal_reopens_with_a_beginning_of_its_batches(scratch: Path, kept: Any, data: Any):
     scratch.unlink(missing_ok=True)
@@ -151,6 +152,7 @@ def test_any_beginning_of_a_journal_reopens_with_a_beginning_of_its_batches(scra
     assert opened(scratch) == survivors, "the tail was cut off for good"
 
 
+@pytest.mark.long
 @given(batches.filter(bool), st.data())
 def test_a_batch_that_was_not_durable_may_persist_in_any_part_and_order(scratch: Path, kept: Any, data: Any):
     """The power fails before the fsync: every page is as it was written, or zeros; the file may be too short."""
@@ -181,6 +183,7 @@ def test_a_batch_at_the_wrong_offset_is_not_accepted(path: Path):
     assert opened(path) == (Yes("T1"), Yes("T2"))
 
 
+@pytest.mark.long
 @given(batches.filter(bool), st.data())
 def test_a_flipped_byte_is_refused_or_was_in_the_last_batch(scratch: Path, kept: Any, data: Any):
     scratch.unlink(missing_ok=True)
@@ -284,6 +287,7 @@ def test_a_journal_that_is_open_cannot_be_opened_again(path: Path):
     assert opened(path) == (Yes("T1"),)
 
 
+@pytest.mark.long
 def test_another_process_cannot_open_it_before_the_first_ends(path: Path):
     journal = Journal(path, CODEC)
     program = (

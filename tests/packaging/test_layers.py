@@ -9,6 +9,8 @@ import pytest
 
 from tests.conftest import REPO
 
+pytestmark = pytest.mark.long
+
 LAYERS = (
     *("old_names", "kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "client", "recipes", "simulation", "serve")),

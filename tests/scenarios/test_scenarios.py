@@ -49,6 +49,7 @@ def test_every_shipped_scenario_has_a_summary(performance: Performance):
     assert all(sentence.strip() for sentences in performance.captions.values() for sentence in sentences)
 
 
+@pytest.mark.long
 def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: Performance, tmp_path: Path):
     file = tmp_path / "story.trace"
     file.write_text(performance.text(), encoding="utf-8")
@@ -58,6 +59,7 @@ def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: 
     assert replayed.trace.text(record.header, record.captions) == performance.text()
 
 
+@pytest.mark.long
 def test_a_performance_is_the_same_each_time(performance: Performance):
     assert load_scenario(performance.scenario.name).perform().text() == performance.text()
 
@@ -195,6 +197,7 @@ def test_a_rule_that_raises_ends_the_performance_with_a_sentence(tmp_path: Path)
 # -- finding one ------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_scenario_is_found_by_its_name_and_by_its_file():
     for name, path in scenario_files().items():
         assert scenario_path(name) == path == scenario_path(str(path))

@@ -37,6 +37,7 @@ def stopped(endless: set[str], coordinator: type = Endless) -> str:
     return str(failure.value)
 
 
+@pytest.mark.long
 def test_a_rule_that_was_stopped_before_is_not_waited_for_as_long_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """A lesson has many tests, and each of them may meet it."""
     monkeypatch.setattr(time_limit, "PATIENCE", 0.3)
@@ -67,6 +68,7 @@ def test_only_rules_and_limited_blocks_are_stopped(monkeypatch: pytest.MonkeyPat
         watch.look(None)
 
 
+@pytest.mark.long
 def test_without_a_system_timer_a_thread_checks_the_time() -> None:
     watch = time_limit._Watch(set(), 0.2, (), None)
     with pytest.raises(TimeLimit, match=r"it ran for 0\.2 seconds"), ticking_by_thread(watch.look, watch.pause):
@@ -88,6 +90,7 @@ def test_only_processor_time_counts(monkeypatch: pytest.MonkeyPatch) -> None:
         looks(1_001)
 
 
+@pytest.mark.long
 def test_other_code_is_stopped_when_the_total_time_is_over() -> None:
     with pytest.raises(TimeLimit, match=r"it ran for 0\.2 seconds"), rule_limit(in_all=0.2):
         all(True for _ in itertools.count())

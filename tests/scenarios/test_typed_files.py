@@ -221,6 +221,7 @@ def test_a_fault_script_as_people_type_it_is_run(tmp_path: Path) -> None:
     assert shown.output.startswith("Mine\n")
 
 
+@pytest.mark.long
 def test_a_failed_write_leaves_the_old_file_whole(tmp_path: Path) -> None:
     kept = tmp_path / "kept.trace"
     kept.write_text("old\n", encoding="utf-8")

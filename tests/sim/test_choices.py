@@ -54,6 +54,7 @@ def conceivable(world: World) -> Iterator[Choice]:
     yield from dict.fromkeys(found)
 
 
+@pytest.mark.long
 @settings(max_examples=40)
 @given(casts, numbers)
 def test_a_choice_can_be_taken_exactly_when_nothing_refuses_it(cast: Cast, picks: list[int]):
@@ -86,6 +87,7 @@ def test_everything_listed_is_possible_each_once_and_nothing_possible_is_missing
         ), missing
 
 
+@pytest.mark.long
 @settings(max_examples=40)
 @given(casts, numbers)
 def test_taking_a_choice_never_changes_the_world_it_was_taken_in(cast: Cast, picks: list[int]):
@@ -98,6 +100,7 @@ def test_taking_a_choice_never_changes_the_world_it_was_taken_in(cast: Cast, pic
         assert snapshot(world) == before, f"{choice} changed the world before it"
 
 
+@pytest.mark.long
 @settings(max_examples=30)
 @given(casts, numbers)
 def test_two_successors_of_one_world_do_not_disturb_each_other(cast: Cast, picks: list[int]):
@@ -118,6 +121,7 @@ def test_the_text_of_every_choice_reads_back_as_the_same_choice(cast: Cast, pick
             assert read_choice(str(choice), world) == choice
 
 
+@pytest.mark.long
 @settings(max_examples=30)
 @given(casts, numbers)
 def test_a_trail_is_made_of_values_so_taking_it_again_gives_equal_worlds(cast: Cast, picks: list[int]):

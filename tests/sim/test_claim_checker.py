@@ -18,6 +18,7 @@ from consensus_lab.sim.pickers import Seeded
 from tests.sim.worlds import after, gossip, numbers, trail
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", protocols_with_bank())
 def test_verdicts_are_those_of_the_world(name: str):
     """In stories that refute a claim: of every sixth wrong answer its own."""

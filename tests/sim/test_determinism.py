@@ -22,6 +22,7 @@ def test_seed_7_is_the_trace_that_was_committed(name: str, golden):
     golden(STORIES / f"{name}.txt", seeded.traces(7)[name])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", VERSIONS)
 @pytest.mark.parametrize("hash_seed", ["0", "12345"])
 def test_seed_7_is_the_same_on_a_bare_python_under_any_hash_seed(version: str, hash_seed: str, tmp_path: Path):

@@ -148,6 +148,7 @@ def test_a9_durable_storage_modelled_apart():
             assert process(step.world, step.choice.node).kept == expected
 
 
+@pytest.mark.long
 def test_a10_unsynced_writes_lost_torn_last_write():
     crashes = [choice for seed in range(30) for choice in crashes_of(run(seed, crash=0.05, disk=Uniform(0.2, 0.4)))]
     assert any(crash.torn for crash in crashes)
@@ -202,6 +203,7 @@ def test_a12_clock_skew_on_timers(speed: float, fires: float):
     assert first.now / 1e6 == pytest.approx(fires)
 
 
+@pytest.mark.long
 def test_a12_a_timer_is_drawn_from_its_range():
     times = [first_timer(run(seed)) for seed in range(30)]
     assert all(1.0 <= time <= 2.0 for time in times)

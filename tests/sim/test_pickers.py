@@ -39,6 +39,7 @@ def test_rounds_pick_what_comes_first_among_all_moves(cast: Cast, seed: int):
 # -- seeded -----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @settings(max_examples=20)
 @given(casts, st.integers(), st.sampled_from([CALM, STORMY]))
 def test_one_seed_gives_the_same_trace_twice(cast: Cast, seed: int, conditions: Conditions):
@@ -126,6 +127,7 @@ def test_in_rounds_disks_come_first_then_messages_then_requests_and_timers_only_
 # -- replay -----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @settings(max_examples=20)
 @given(casts, st.integers(0, 1000))
 def test_a_replay_follows_a_trace_to_the_same_worlds(cast: Cast, seed: int):

@@ -8,6 +8,8 @@ from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.sweep import Engine, ParallelCampaign, Pool, Serial
 from consensus_lab.sweep.kinds import common_row
 
+pytestmark = pytest.mark.long
+
 MUTANT = "consensus_lab.mutants.three_phase_commit.coordinators:RemembersNothing"
 
 

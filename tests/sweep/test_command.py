@@ -21,12 +21,14 @@ def test_seeds_hold(tmp_path: Path) -> None:
     assert json.loads(report.read_text())["counters"]["survived"] == 5
 
 
+@pytest.mark.long
 def test_a_grid_of_bounds_is_swept() -> None:
     shown = sweep("bounds", "two-phase-commit", "--crashes", "0-1", "--losses", "0-1", "--workers", 1)
     assert shown.exit_code == 0
     assert shown.output.startswith("4 bounds: 4 proved, ")
 
 
+@pytest.mark.long
 def test_a_failure_is_named_and_exits_with_1() -> None:
     target = "consensus_lab.mutants.two_phase_commit:AbortsAlone"
     words = f"participant={target}"

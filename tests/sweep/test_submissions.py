@@ -54,6 +54,7 @@ def test_nothing_handed_in_is_refused(tmp_path: Path) -> None:
     assert sweep("submissions", tmp_path / "nowhere").exit_code == 2
 
 
+@pytest.mark.long
 def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     hand_in(tmp_path / "class" / "ada.py")
     hand_in(tmp_path / "class" / "bob.py", BLANK + "\n)\n")
@@ -71,6 +72,7 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     assert f"cem  {tmp_path / 'class' / 'cem.py'} does not say which lesson it is of" in shown.output
 
 
+@pytest.mark.long
 def test_a_submission_that_does_not_end_is_ended(tmp_path: Path) -> None:
     file = hand_in(
         tmp_path / "ada.py",

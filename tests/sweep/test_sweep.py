@@ -128,6 +128,7 @@ def test_an_error_in_one_item_does_not_stop_the_others() -> None:
 # -- who does it -------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_pool_finds_the_same_as_one_process(tmp_path: Path) -> None:
     work = of_class(tmp_path, HASTY, "Hasty")
     alone, together = Sweep(work, Serial()).run(range(1, 31)), Sweep(work, Pool(2)).run(range(1, 31))
@@ -135,6 +136,7 @@ def test_a_pool_finds_the_same_as_one_process(tmp_path: Path) -> None:
     assert json.loads(as_json(together))["failures"] == json.loads(as_json(alone))["failures"]
 
 
+@pytest.mark.long
 def test_a_worker_that_is_killed_loses_nothing() -> None:
     killed = []
 
@@ -152,6 +154,7 @@ def test_a_worker_that_is_killed_loses_nothing() -> None:
     assert not multiprocessing.active_children()
 
 
+@pytest.mark.long
 def test_a_batch_that_kills_its_worker_every_time_is_given_up_and_named(tmp_path: Path) -> None:
     sweep = Sweep(of_class(tmp_path, DEADLY, "Deadly"), Pool(1)).run(range(1, 11), batch=10)
     names = [f"seed {seed}" for seed in range(1, 11)]

@@ -81,6 +81,7 @@ def test_an_error_has_no_control_character(place: str) -> None:
     assert not ACTS.search(output_of(*WRONG[place], HOSTILE, (1, 2)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("line", LONG)
 @pytest.mark.parametrize("place", WRONG)
 def test_an_error_quotes_a_long_line_only_in_part(place: str, line: str) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from consensus_lab.sim import Crash
 from consensus_lab.tui.comparison import beside, partners
 from consensus_lab.tui.opening import open_session
@@ -41,6 +43,7 @@ def test_no_invariant_is_violated_before_the_client_asks() -> None:
         assert side.violations_at(0) == ()
 
 
+@pytest.mark.long
 @on_screen
 async def test_two_protocols_under_the_same_faults_take_their_steps_together() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):

@@ -10,6 +10,8 @@ from consensus_lab.kernel import Cast, Context, Process, message, upon
 from consensus_lab.kernel.display import Listing, Outline
 from tests.tui.screens import SIZES, do, on_screen, running, screen_text, session_of
 
+pytestmark = pytest.mark.long
+
 PROGRAM = "take the lock\nwork\ngive it back"
 
 

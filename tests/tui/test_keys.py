@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import cycle
 from pathlib import Path
 
+import pytest
 from textual.containers import VerticalScroll
 from textual.pilot import Pilot
 from textual.widgets import Footer
@@ -88,6 +89,7 @@ EFFECT_OF = {
 ELSEWHERE = {"tab", "S", "W", "E", "R", "q", "ctrl+z"}  # these have tests of their own
 
 
+@pytest.mark.long
 @on_screen
 async def test_every_key_works_whichever_pane_has_the_focus() -> None:
     """Each key is pressed in another pane. No pane has keys of its own."""
@@ -127,6 +129,7 @@ def test_that_test_presses_every_key() -> None:
     assert {str(place) for place in range(1, 10)} | {"u", "equals_sign", "f1"} <= bound
 
 
+@pytest.mark.long
 @on_screen
 async def test_tab_goes_through_every_pane() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):
@@ -138,6 +141,7 @@ async def test_tab_goes_through_every_pane() -> None:
         assert seen == set(PANES)
 
 
+@pytest.mark.long
 @on_screen
 async def test_q_leaves() -> None:
     async with running(scenario()) as (app, pilot):
@@ -145,6 +149,7 @@ async def test_q_leaves() -> None:
         assert app.return_code == 0
 
 
+@pytest.mark.long
 @on_screen
 async def test_s_saves_a_picture(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -154,6 +159,7 @@ async def test_s_saves_a_picture(tmp_path: Path, monkeypatch) -> None:
     assert ["two-phase-commit" in picture for picture in pictures(tmp_path)] == [True]
 
 
+@pytest.mark.long
 @on_screen
 async def test_w_saves_the_branch_that_is_looked_at_as_a_trace(tmp_path: Path, monkeypatch) -> None:
     """It replays step by step, faults and all; a second one does not take the place of the first."""
@@ -172,6 +178,7 @@ async def test_w_saves_the_branch_that_is_looked_at_as_a_trace(tmp_path: Path, m
     assert open_session("commits-1.trace").narration(0) == scenario().narration(0)
 
 
+@pytest.mark.long
 @on_screen
 async def test_a_branch_that_cannot_be_saved_is_still_there(tmp_path: Path, monkeypatch) -> None:
     async with running(scenario()) as (app, pilot):
@@ -185,6 +192,7 @@ def pictures(folder: Path) -> list[str]:
     return [path.read_text(encoding="utf-8") for path in folder.glob("*.svg")]
 
 
+@pytest.mark.long
 @on_screen
 async def test_the_help_screen_names_every_key_and_the_footer_the_main_ones() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):

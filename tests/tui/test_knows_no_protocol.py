@@ -5,10 +5,14 @@ from __future__ import annotations
 import ast
 from pathlib import Path
 
+import pytest
+
 import consensus_lab.tui
 from consensus_lab import sim
 from consensus_lab.kernel.notation import vocabulary
 from consensus_lab.scenarios.catalogue import protocols, words_of
+
+pytestmark = pytest.mark.long
 
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 ALLOWED = tuple(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from consensus_lab.sim import Crash
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.tui.live import LiveSession
@@ -43,6 +45,7 @@ def test_what_a_viewer_does_in_the_present_is_a_branch() -> None:
     assert len(session.branches[0].steps) == 6
 
 
+@pytest.mark.long
 @on_screen
 async def test_the_screen_shows_what_is_new() -> None:
     session = live()

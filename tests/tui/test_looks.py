@@ -23,6 +23,8 @@ from tests.tui.screens import (
 )
 from tests.tui.toy import toy
 
+pytestmark = pytest.mark.long
+
 GOLDEN = Path(__file__).parent / "golden"
 DIALOGS = ("help", "claims", "coverage", "catalogue", "partition", "branches", "hide", "ask_step", "cut")
 

@@ -5,9 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+import pytest
+
 from consensus_lab.kernel import Cast, Context, Process, message, upon
 from consensus_lab.tui.view_model import ViewModel
 from tests.tui.screens import on_screen, running, screen_text, session_of
+
+pytestmark = pytest.mark.long
 
 
 @message

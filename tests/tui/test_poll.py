@@ -19,6 +19,7 @@ def test_a_question_has_one_right_answer() -> None:
         read_script("title: t\nprotocol: paxos\nask Who wins?\n", "story.txt")
 
 
+@pytest.mark.long
 @on_screen
 async def test_the_class_votes_before_the_step_and_the_score_is_kept() -> None:
     session = open_session("paxos/value-adopted")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from textual.widgets import SelectionList
 
 from consensus_lab.tui.opening import open_session
@@ -33,6 +34,7 @@ def test_a_violated_invariant_leads_back_to_both_decisions() -> None:
     assert sum("decides" in sentence for sentence in told) >= 2
 
 
+@pytest.mark.long
 @on_screen
 async def test_the_steps_of_an_answer_are_marked_until_the_key_comes_again() -> None:
     async with running(open_session("paxos/duel", step=24), SIZES["normal"]) as (app, pilot):
@@ -45,6 +47,7 @@ async def test_the_steps_of_an_answer_are_marked_until_the_key_comes_again() -> 
         assert not app.model.marked
 
 
+@pytest.mark.long
 @on_screen
 async def test_fields_are_added_and_removed_for_all_nodes_of_a_role() -> None:
     async with running(open_session("paxos/duel", step=24), SIZES["wide"]) as (app, pilot):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from consensus_lab.sim import Crash
 from consensus_lab.tui.opening import load_again, open_session
 from tests.tui.screens import on_screen, running, screen_text, take_away
@@ -63,6 +65,7 @@ def test_a_step_that_now_has_other_effects_is_named(tmp_path: Path) -> None:
     assert "different now: step 2 did '∅', and does 'hold VoteRequest(T1) → coordinator'" in again.notice
 
 
+@pytest.mark.long
 @on_screen
 async def test_a_file_with_a_mistake_leaves_the_session_as_it_was(tmp_path: Path) -> None:
     async with running(open_session(written(tmp_path, WILLING), step=4)) as (app, pilot):
@@ -80,6 +83,7 @@ def take_away_all(folder: Path) -> None:
     take_away(folder)
 
 
+@pytest.mark.long
 @on_screen
 async def test_a_trace_shows_at_once_where_the_code_behaves_differently(tmp_path: Path) -> None:
     trace = recorded(tmp_path)

@@ -38,6 +38,7 @@ def test_a_saved_session_runs_with_the_same_result(name: str, step: int, tmp_pat
     assert CliRunner().invoke(main, ["run", str(path), "--quiet"]).exit_code == 0
 
 
+@pytest.mark.long
 def test_it_names_no_path_of_this_machine_and_works_where_it_is_copied(tmp_path: Path, monkeypatch) -> None:
     here, there = tmp_path / "here", tmp_path / "there"
     here.mkdir()
@@ -58,6 +59,7 @@ def test_it_names_no_path_of_this_machine_and_works_where_it_is_copied(tmp_path:
     assert "1 passed" in tested.stdout, tested.stdout
 
 
+@pytest.mark.long
 @on_screen
 async def test_one_key_saves_it(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)

@@ -198,6 +198,7 @@ VERBS = st.sampled_from(["forward", "back", "take", "switch", "seek"])
 MOVES = st.lists(st.tuples(VERBS, st.integers(0, 30)), max_size=40)
 
 
+@pytest.mark.long
 @given(MOVES)
 def test_no_branch_ever_loses_a_step(moves: list[tuple[str, int]]) -> None:
     session = session_of(toy(3), 6)

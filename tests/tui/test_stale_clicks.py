@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
 from rich.style import Style
 from textual import events
 from textual.widgets import OptionList
 
 from consensus_lab.tui.app import SteppingApp
 from tests.tui.screens import on_screen, toy_session
+
+pytestmark = pytest.mark.long
 
 
 @on_screen

@@ -28,7 +28,7 @@ def status(name: str, step: int, width: int) -> str:
     [
         ("paxos/duel", 5, ["p1: promises for 1.p1: a1 + 1 more", "1 round trip"]),
         ("paxos/duel", 23, ["p1 and p2 meet in a1 a2", "1 round trip"]),
-        ("zab/commit-survives", 45, ["n3: acknowledgements of 1.1: n2 + 1 more", "27 m", "8 f", "trips"]),
+        ("zab/commit-survives", 45, ["n3: acknowledgements of 1.1: n2 + 1 more", "33 m", "8 f", "trips"]),
         ("two-phase-commit/coordinator-crashes-undecided", 7, [BLOCKED, "4 m", "2 f", "0 round trips"]),
     ],
 )
@@ -42,6 +42,7 @@ def test_where_there_is_no_room_for_words_signs_say_the_same() -> None:
     assert "quorums: p1 and p2 meet in a1 a2" in status("paxos/duel", 130, 160)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "step", "fact"),
     [

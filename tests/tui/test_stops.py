@@ -56,6 +56,7 @@ def test_a_stop_that_is_never_reached_leaves_the_run_as_it_was(name: str) -> Non
     assert "a refusal" in session.notice
 
 
+@pytest.mark.long
 def test_where_a_run_goes_on_for_ever_the_notice_says_how_far_it_was_searched() -> None:
     session = open_session("multi-paxos/lease")
     session.end()
@@ -102,6 +103,7 @@ def test_a_stop_that_names_something_unknown_is_refused_at_once(action: str, typ
     assert app.model.breakpoints == []
 
 
+@pytest.mark.long
 @on_screen
 async def test_one_key_skips_a_long_prelude_and_follows_the_story() -> None:
     async with running(open_session("zab/commit-survives")) as (app, pilot):
@@ -114,6 +116,7 @@ async def test_one_key_skips_a_long_prelude_and_follows_the_story() -> None:
         assert app.model.session.cursor == 40
 
 
+@pytest.mark.long
 @on_screen
 async def test_keys_that_are_typed_before_a_dialog_has_closed_do_not_change_its_answer() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
@@ -125,6 +128,7 @@ async def test_keys_that_are_typed_before_a_dialog_has_closed_do_not_change_its_
         assert app.model.session.step.refusal
 
 
+@pytest.mark.long
 @on_screen
 async def test_play_stops_at_a_breakpoint() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
@@ -140,6 +144,7 @@ async def test_play_stops_at_a_breakpoint() -> None:
         assert "◉ a refusal" in screen_text(app)
 
 
+@pytest.mark.long
 @on_screen
 async def test_play_waits_while_there_is_something_to_read() -> None:
     async with running(scenario()) as (app, pilot):
@@ -150,6 +155,7 @@ async def test_play_waits_while_there_is_something_to_read() -> None:
         assert min(told) > 3 * max(silent)
 
 
+@pytest.mark.long
 @on_screen
 async def test_scenarios_are_searched_by_their_titles() -> None:
     async with running(scenario()) as (app, pilot):
@@ -174,6 +180,7 @@ async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> N
             await pilot.pause()
 
 
+@pytest.mark.long
 @on_screen
 async def test_a_step_that_was_due_when_playing_ended_is_not_taken() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
@@ -182,6 +189,7 @@ async def test_a_step_that_was_due_when_playing_ended_is_not_taken() -> None:
         assert (app.model.playing, app.model.session.cursor) == (False, 0)
 
 
+@pytest.mark.long
 @on_screen
 async def test_run_until_ends_playing() -> None:
     """Else the step that was asked for would be gone at once."""

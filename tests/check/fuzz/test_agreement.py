@@ -121,6 +121,7 @@ def test_a_run_and_a_world_agree_after_every_choice(name: str, seed: int) -> Non
     assert after, "something happened"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["paxos", "zab"])
 def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
     cast = protocol(name).cast(**({"writes": 3} if name == "zab" else {}))

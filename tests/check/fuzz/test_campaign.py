@@ -39,6 +39,7 @@ def first_failure() -> int:
     return failure.seed
 
 
+@pytest.mark.long
 def test_a_seed_always_gives_the_same_run() -> None:
     seed = first_failure()
     told = {
@@ -80,6 +81,7 @@ def test_a_menu_contains_only_possible_faults_that_the_protocol_withstands() -> 
         menu_of(paxos.cast(), ["flood"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", protocols())
 def test_every_kind_of_fault_that_can_strike_does(name: str) -> None:
     cast = protocol(name).cast()
@@ -100,6 +102,7 @@ def test_three_phase_commit_splits_as_soon_as_the_network_may() -> None:
     assert failure is not None
 
 
+@pytest.mark.long
 def test_a_campaign_does_not_confuse_old_and_new_journals(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -108,6 +111,7 @@ def test_a_campaign_does_not_confuse_old_and_new_journals(
     assert Campaign(cast, menu_of(cast)).run(range(1, 40)) is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", protocols())
 def test_the_coverage_of_a_campaign_is_counted_for_every_protocol(name: str) -> None:
     cast = protocol(name).cast()
@@ -117,6 +121,7 @@ def test_the_coverage_of_a_campaign_is_counted_for_every_protocol(name: str) -> 
     assert reached.rules
 
 
+@pytest.mark.long
 def test_discarded_caches_are_freed_without_the_garbage_collector(monkeypatch: pytest.MonkeyPatch) -> None:
     cast = paxos.cast()
     campaign = Campaign(cast, menu_of(cast))

@@ -28,6 +28,7 @@ def times_asked(check: Callable[[View], None]) -> int:
     return asked
 
 
+@pytest.mark.long
 def test_a_claim_about_one_disk_is_checked_less_often_than_one_about_three() -> None:
     def reads_one(view: View) -> None:
         view.journal("a1")
@@ -44,6 +45,7 @@ def has_written(view: View, address: str) -> bool:
     return bool(view.journal(address))
 
 
+@pytest.mark.long
 def test_a_claim_with_summaries_is_checked_only_for_new_values() -> None:
     def reads_summaries(view: View) -> None:
         assert all(has_written(view, me) in (True, False) for me in ("a1", "a2", "a3"))

@@ -61,6 +61,7 @@ def test_every_fault_consists_of_choices_of_a_world() -> None:
     assert VERBS.keys() == set(COUNTED) < MENU.keys()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", VERBS)
 def test_each_kind_of_fault_happens_and_can_be_repeated(kind: str) -> None:
     cast, failure = struck_by(kind)
@@ -70,6 +71,7 @@ def test_each_kind_of_fault_happens_and_can_be_repeated(kind: str) -> None:
     assert {pick.choice.verb for pick in failure.trail if pick.choice.fault} <= VERBS[kind]
 
 
+@pytest.mark.long
 def test_a_fault_for_the_leader_hits_the_present_leader() -> None:
     cast, failure = struck_by("leader", faults=2)
     steps = as_steps(cast, failure.trail)
@@ -79,6 +81,7 @@ def test_a_fault_for_the_leader_hits_the_present_leader() -> None:
     assert all(process.leads for process in hit)
 
 
+@pytest.mark.long
 def test_nodes_that_are_cut_off_one_by_one_are_back_in_the_same_order_or_in_another() -> None:
     cast = protocol("zab").cast().claiming()
     nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
@@ -93,6 +96,7 @@ def test_nodes_that_are_cut_off_one_by_one_are_back_in_the_same_order_or_in_anot
     assert first_off_is_first_back == {True, False}
 
 
+@pytest.mark.long
 def test_what_is_slow_when_the_faults_are_repaired_blocks_nobody() -> None:
     """Here a write would take longer than the events last in which the clients must be answered."""
     cast = protocol("multi-paxos").cast(reads="lease")
@@ -117,6 +121,7 @@ class Spinning(Acceptor):
         ctx.set_timer(tick, 0)
 
 
+@pytest.mark.long
 def test_a_timer_that_never_rests_ends_a_run_also_beside_a_slow_disk() -> None:
     cast = protocol("paxos").cast(acceptor=Spinning)
     nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)

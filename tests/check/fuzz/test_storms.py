@@ -46,6 +46,7 @@ def repeated(cast: Cast, run: FailedRun) -> list[World]:
     return worlds
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", CASTS)
 def test_a_world_repeats_a_run_with_faults_and_agrees_about_it(name: str, first_seed: int) -> None:
     """Three-phase commit is refuted in some of them: it does not withstand lost messages."""
@@ -93,6 +94,7 @@ def test_a_run_is_crashed_in_every_way_in_which_a_world_can_crash(name: str, fir
         assert halves == {(me, count) for me, written in unwritten.items() for count in range(1, written)}
 
 
+@pytest.mark.long
 def test_a_crash_follows_the_same_steps_as_the_run_without_it(first_seed: int) -> None:
     cast = CASTS["Paxos"]
     calm = whole_run(cast, CALM_WITH_REPAIRS, first_seed).picks

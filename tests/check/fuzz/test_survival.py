@@ -31,6 +31,7 @@ def test_the_reference_survives(name: str) -> None:
     assert not [kind for kind in campaign.menu if kind in COUNTED and not campaign.statistics.struck[kind]]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("name", "parameters"), VARIANTS)
 def test_a_variant_survives(name: str, parameters: Mapping[str, Any]) -> None:
     campaign = usual_campaign(name, **parameters)

@@ -208,11 +208,13 @@ def gives_its_answers(order: Sequence[Operation]) -> bool:
     return True
 
 
+@pytest.mark.long
 @given(histories())
 def test_the_search_agrees_with_the_definition(history: History) -> None:
     assert (judge(history, Register()).ruling is HistoryRuling.LINEARIZABLE) == is_explained(history)
 
 
+@pytest.mark.long
 @given(histories())
 def test_a_window_is_not_linearizable_by_the_definition_either(history: History) -> None:
     part = judge(history, Register()).offending

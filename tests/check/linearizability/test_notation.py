@@ -43,6 +43,7 @@ def test_it_reads_as_it_is_written() -> None:
     assert file.history[3].returned is None
 
 
+@pytest.mark.long
 @given(st.lists(operations()).map(tuple))
 def test_a_written_history_is_read_back(history: History) -> None:
     assert read(write(HistoryFile(history))).history == history

@@ -104,6 +104,7 @@ ENGINES: dict[str, Callable[[Cast], Exploration]] = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("read", FALSE)
 def test_an_engine_refutes_a_false_claim(read: str, engine: str) -> None:

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -31,18 +32,21 @@ def wander(world: World, decisions: list[int]) -> World:
 DECISIONS = st.lists(st.integers(0, 30_000), min_size=20, max_size=80)
 
 
+@pytest.mark.long
 @settings(max_examples=120)
 @given(casts(), DECISIONS)
 def test_the_invariants_hold_in_every_world_of_any_interleaving(cast: Cast, decisions: list[int]):
     wander(World.of(cast), decisions)
 
 
+@pytest.mark.long
 @settings(max_examples=60)
 @given(casts(most=4), DECISIONS)
 def test_after_repairs_all_servers_have_the_same_leader(cast: Cast, decisions: list[int]):
     assert_settled(settle(mended(wander(World.of(cast), decisions))))
 
 
+@pytest.mark.long
 @settings(max_examples=60)
 @given(casts(), st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
 def test_a_storm_violates_nothing_and_ends_with_one_leader(cast: Cast, seed: int, weather):
@@ -65,6 +69,7 @@ def test_when_all_start_together_and_nothing_is_slow_the_best_voter_wins_in_the_
     assert {decision.node for decision in end.decisions} == set(cast.addresses)
 
 
+@pytest.mark.long
 @settings(max_examples=30)
 @given(st.integers(0, 2**32))
 def test_a_leader_that_crashes_again_and_again_is_replaced_again_and_again(seed: int):

@@ -1,5 +1,6 @@
 """The replicated machine by itself: operations, the client table, and that a request counts once."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -49,6 +50,7 @@ def requests_of(asked: list) -> list[Request]:
 ASKED = st.lists(st.tuples(st.integers(0, 2), OPERATIONS), max_size=12)
 
 
+@pytest.mark.long
 @given(ASKED, st.randoms())
 def test_repeating_any_requests_changes_nothing(asked: list, chance):
     once, twice = StateMachine(), StateMachine()

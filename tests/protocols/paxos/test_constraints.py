@@ -58,6 +58,7 @@ def chosen_by_somebody(view: View) -> bool:
     return bool(view.decisions)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("players", [{"proposers": 2, "acceptors": 2}, {"proposers": 1, "acceptors": 3}], ids=str)
 def test_without_p1_no_schedule_learns_anything(players: dict[str, int]):
     """Whoever refuses is, to all others, somebody whom the message did not reach; and Paxos bears that."""
@@ -67,6 +68,7 @@ def test_without_p1_no_schedule_learns_anything(players: dict[str, int]):
     assert held.proved
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("acceptors", [1, 3])
 def test_with_p1_a_value_proposed_alone_is_chosen_and_without_it_never(acceptors: int):
     """The paper's reason for P1, for every schedule in which no time-out is too early."""

@@ -24,6 +24,8 @@ from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
 from tests.protocols.paxos.casting import ROUGH
 
+pytestmark = pytest.mark.long
+
 
 def fallen(players: Cast, seed: int) -> str | None:
     """The first invariant that falls in this storm."""

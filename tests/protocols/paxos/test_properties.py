@@ -47,12 +47,14 @@ def wander(world: World, decisions: list[int]) -> World:
     return world
 
 
+@pytest.mark.long
 @settings(max_examples=150)
 @given(casts(), st.lists(st.integers(0, 10_000), min_size=30, max_size=100))
 def test_every_invariant_holds_in_every_world_of_any_interleaving(cast: Cast, decisions: list[int]):
     wander(World.of(cast), decisions)
 
 
+@pytest.mark.long
 @settings(max_examples=60)
 @given(casts(), st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
 def test_every_invariant_holds_in_every_storm(cast: Cast, seed: int, weather):
@@ -60,6 +62,7 @@ def test_every_invariant_holds_in_every_storm(cast: Cast, seed: int, weather):
         assert_unrefuted(step.world, step.choice)
 
 
+@pytest.mark.long
 @settings(max_examples=40)
 @given(casts(), st.lists(st.integers(0, 10_000), min_size=10, max_size=60), st.integers(0, 2**32))
 def test_after_repairs_and_a_new_request_every_learner_learns(cast: Cast, decisions: list[int], seed: int):
@@ -80,6 +83,7 @@ def settle(world: World, seed: int) -> World:
     return world
 
 
+@pytest.mark.long
 @settings(max_examples=40)
 @given(casts(), st.integers(0, 2**32))
 def test_without_faults_one_clients_value_is_chosen_and_all_get_the_same_answer(cast: Cast, seed: int):

@@ -94,6 +94,7 @@ def after(world: World, choice: Choice) -> World:
     return world
 
 
+@pytest.mark.long
 @settings(max_examples=150)
 @given(casts("termination"), st.lists(st.integers(0, 10_000), max_size=4))
 def test_with_the_termination_protocol_a_crash_may_cut_any_broadcast_short(cast: Cast, numbers: list[int]):
@@ -101,6 +102,7 @@ def test_with_the_termination_protocol_a_crash_may_cut_any_broadcast_short(cast:
     assert undecided(end) == [], "AC5, and nobody had to recover for it"
 
 
+@pytest.mark.long
 @settings(max_examples=100)
 @given(casts("termination", most=3), st.lists(st.integers(0, 10_000), min_size=1, max_size=2))
 def test_a_restarted_node_learns_the_decision_of_the_others(cast: Cast, numbers: list[int]):

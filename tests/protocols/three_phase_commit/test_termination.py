@@ -203,19 +203,23 @@ def assert_safe_and_never_blocked(explored: Explored) -> None:
         assert not undecided(world)
 
 
+@pytest.mark.long
 def test_one_crash_during_a_broadcast_neither_blocks_nor_splits_two_participants():
     assert_safe_and_never_blocked(explore(World.of(cast(2, variant="termination")), crash=1, drop=2, fire=9))
 
 
+@pytest.mark.long
 def test_with_three_participants_the_backup_may_crash_too_between_any_two_messages():
     one_heard = after(World.of(cast(3, variant="termination")), PRECOMMIT_SENT + ONE_HEARD)
     assert_safe_and_never_blocked(explore(one_heard, crash=1, drop=1, fire=9))
 
 
+@pytest.mark.long
 def test_timeouts_alone_do_not_survive_a_crash_in_the_middle_of_a_broadcast():
     fallen = {v.invariant.name for _, v in explore(World.of(cast(2)), crash=1, drop=1, fire=4).violations()}
     assert fallen == {"NB", "AC1"}
 
 
+@pytest.mark.long
 def test_timeouts_alone_survive_a_crash_between_broadcasts():
     assert_safe_and_never_blocked(explore(World.of(cast(2)), crash=1, fire=9))

@@ -40,6 +40,7 @@ def assert_mended(world: World, what: object) -> None:
         assert participant.lock is None, f"after {what}: {address} holds {participant.lock}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", VARIANT_NAMES)
 @pytest.mark.parametrize("run", RUNS)
 def test_after_a_crash_at_any_point_and_recovery_everyone_decides_and_releases(variant: str, run: str):
@@ -56,6 +57,7 @@ def test_after_a_crash_at_any_point_and_recovery_everyone_decides_and_releases(v
     assert points == conceivable > 30, "every node in every world, with every kept prefix, torn or not"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", VARIANT_NAMES)
 def test_after_a_crash_and_a_second_crash_during_recovery_everyone_decides(variant: str):
     for world in normal_run(cast(1, variant=variant)):
@@ -103,6 +105,7 @@ def all_voted(variant: str) -> World:
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", ALONE)
 @pytest.mark.parametrize("seed", [None, 1, 2])
 def test_without_the_coordinator_participants_stay_in_doubt_and_hold_their_locks(variant, seed):

@@ -135,6 +135,7 @@ def test_an_acknowledgement_without_a_force_is_a_promise_that_two_crashes_break(
     assert named(told) == {"AC1", "AC2"}
 
 
+@pytest.mark.long
 def test_the_reference_passes_the_same_trial():
     assert refuted(lambda unwilling: cast(2, unwilling=unwilling)) == set()
     assert refuted(lambda unwilling: cast(2, variant="presumed-commit", unwilling=unwilling)) == set()

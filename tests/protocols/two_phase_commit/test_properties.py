@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -39,12 +40,14 @@ def wander(world: World, decisions: list[int]) -> World:
     return world
 
 
+@pytest.mark.long
 @settings(max_examples=150)
 @given(casts(), st.lists(st.integers(0, 10_000), min_size=20, max_size=70))
 def test_ac1_to_ac4_and_locks_hold_in_every_world_of_any_interleaving(cast: Cast, decisions: list[int]):
     wander(World.of(cast), decisions)
 
 
+@pytest.mark.long
 @settings(max_examples=60)
 @given(casts(most=3), st.lists(st.integers(0, 10_000), min_size=10, max_size=50))
 def test_ac5_after_repairs_every_asked_participant_decides(cast: Cast, decisions: list[int]):

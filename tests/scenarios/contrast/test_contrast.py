@@ -36,10 +36,12 @@ def test_only_two_phase_commit_blocks_when_a_leader_that_has_decided_crashes(scr
         assert {type(value) for value in result.decided.values()} & {Abort} == set(), "the decision stands"
 
 
+@pytest.mark.long
 def test_a_node_without_its_coordinator_blocks_only_in_two_phase_commit():
     assert [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked] == [NAMES[0]]
 
 
+@pytest.mark.long
 def test_a_partition_splits_only_three_phase_commit():
     found = results("cut-off-undecided")
     assert {type(value) for value in found["three-phase-commit"].decided.values()} == {Commit, Abort}
@@ -47,6 +49,7 @@ def test_a_partition_splits_only_three_phase_commit():
     assert {name: names for name, names in broken.items() if names} == {"three-phase-commit": ["AC1"]}
 
 
+@pytest.mark.long
 def test_a_restarted_node_keeps_its_decision():
     for name, result in results("lost-and-found").items():
         assert (result.blocked, result.down, result.violations) == ((), (), ()), name
@@ -59,6 +62,7 @@ def test_an_outcome_from_a_snapshot_counts_for_the_cost():
     assert heard.delays > 2 * results("nothing-fails")["zab"].cost.delays
 
 
+@pytest.mark.long
 def test_the_table_has_a_row_for_every_script():
     told = CliRunner().invoke(main, ["contrast"])
     assert told.exit_code == 0

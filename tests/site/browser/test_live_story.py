@@ -132,6 +132,7 @@ def test_a_counterexample_is_one_more_story() -> None:
     assert len(found["moments"]) == len(frames) + 1
 
 
+@pytest.mark.long
 def test_the_sentences_of_an_answer_are_in_the_readers_language():
     """With the catalogues that the site has for the simulator. Choices and names stay as they are."""
     with speaking("zh"):

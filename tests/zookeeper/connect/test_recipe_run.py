@@ -82,6 +82,7 @@ def test_the_command_starts_a_server_and_names_the_failing_line(tmp_path: Path) 
     assert "has recipe" in result.output
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "told"),
     [

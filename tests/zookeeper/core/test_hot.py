@@ -56,6 +56,7 @@ def outcome(decode: Any, *args: Any) -> Any:
     return "no such record"
 
 
+@pytest.mark.long
 @settings(max_examples=400)
 @given(damaged(SET_DATA), st.binary(max_size=8))
 @example(b"\xff\xff\xff\xff" + bytes(8), b"")
@@ -64,6 +65,7 @@ def test_set_data_is_read_as_the_general_codec_reads_it(data: bytes, around: byt
     assert outcome(decode_set_data, around + data + around, len(around), len(around) + len(data)) == expected
 
 
+@pytest.mark.long
 @settings(max_examples=400)
 @given(damaged(CREATE), st.binary(max_size=8))
 def test_create_is_read_as_the_general_codec_reads_it(data: bytes, around: bytes) -> None:

@@ -163,6 +163,7 @@ BEFORE = {  # what stands before, and is not applied yet
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("before", BEFORE)
 def test_both_paths_check_writes_alike_with_outstanding_changes(before: str) -> None:
     for request in EVERY_SET + EVERY_CREATE + EVERY_DELETE:
@@ -192,6 +193,7 @@ def test_siblings_created_in_a_row_cause_an_event_each(observed: str, watcher: i
     alike(Settings(), [*known, (watcher, OBSERVED[observed], 9), (0, [*births, *others], 3), (1, births, 0)])
 
 
+@pytest.mark.long
 @settings(max_examples=150)
 @given(BATCHES, SETTINGS, st.sampled_from([0, 2, 10_000]))
 def test_both_paths_have_the_same_log_tree_and_answers(batches: list[Any], settings: Settings, kept: int) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
@@ -19,6 +20,8 @@ from consensus_lab.zookeeper.core.digest import node_digest, replaced
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CheckVersionRequest, CreateRequest, DeleteRequest, SetDataRequest
 from tests.zookeeper.service import Client, Reply, Service, multi, results
+
+pytestmark = pytest.mark.long
 
 SESSIONS = 2
 

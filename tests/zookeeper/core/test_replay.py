@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -44,6 +45,7 @@ def nodes(database: Database) -> list[object]:
     return sorted((path, node.data, node.persisted(), tree.acls[node.acl]) for path, node in tree.nodes.items())
 
 
+@pytest.mark.long
 @given(st.lists(ASKED, max_size=12), st.integers(0, 12))
 def test_both_ways_come_to_the_same_tree(asked, cut):
     log = logged(asked)

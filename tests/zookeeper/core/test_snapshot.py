@@ -38,6 +38,7 @@ def written(snapshot: Snapshot) -> bytes:
     return b"".join(chunks(snapshot.sessions, snapshot.lists, snapshot.nodes, lambda: closing))
 
 
+@pytest.mark.long
 @given(snapshots)
 def test_written_data_is_read_back(snapshot: Snapshot) -> None:
     data = written(snapshot)
@@ -45,6 +46,7 @@ def test_written_data_is_read_back(snapshot: Snapshot) -> None:
     assert data.endswith(LAST_BYTES)
 
 
+@pytest.mark.long
 @given(snapshots, st.data())
 def test_a_snapshot_that_was_cut_before_its_first_seal_is_refused(snapshot: Snapshot, data: st.DataObject) -> None:
     whole = written(Snapshot(*snapshot[:3]))
@@ -52,6 +54,7 @@ def test_a_snapshot_that_was_cut_before_its_first_seal_is_refused(snapshot: Snap
         read(whole[: data.draw(st.integers(0, len(whole) - 1))])
 
 
+@pytest.mark.long
 @given(snapshots, st.data())
 def test_one_changed_bit_is_noticed(snapshot: Snapshot, data: st.DataObject) -> None:
     whole = bytearray(written(snapshot))

@@ -125,6 +125,7 @@ class Twins:
 CUTS = st.lists(st.integers(1, 5), min_size=1, max_size=6)
 
 
+@pytest.mark.long
 @settings(max_examples=100)
 @given(CUTS, CUTS, st.randoms(use_true_random=False), st.booleans())
 def test_a_leader(proposed, acknowledged, random, observed):

@@ -78,6 +78,7 @@ def commit_what_one_disk_has(patched: Patch) -> None:
     patched.setattr(BatchPeer, "commit_acked", commit)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("break_rule", "sentence", "seed"),
     [

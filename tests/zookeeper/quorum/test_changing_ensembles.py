@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
+import pytest
+
 from consensus_lab.kernel import Start
 from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.protocols.zab.messages import Notification, State, Vote, Zxid
@@ -92,5 +94,6 @@ def test_a_restart_remembers_a_proposal_that_is_later_than_the_active_configurat
     assert (server.configuration, server.proposed) == (active, later)
 
 
+@pytest.mark.long
 def test_members_change_in_storms() -> None:
     assert storm_of_changes(1, 120).changes

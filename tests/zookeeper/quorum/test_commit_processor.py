@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -77,6 +78,7 @@ ASKED = st.one_of(
 TURNS = st.lists(st.tuples(st.integers(0, 1), st.lists(ASKED, max_size=8), st.integers(0, 6)), max_size=6)
 
 
+@pytest.mark.long
 @given(TURNS)
 def test_a_follower_answers_as_a_single_server_does(turns):
     """Each turn: which client, its requests in one packet, and how many transactions are committed then."""

@@ -78,6 +78,7 @@ WORDS = st.one_of(
 )
 
 
+@pytest.mark.long
 @given(st.lists(WORDS, max_size=8), st.data())
 def test_what_is_written_is_read_however_it_is_cut(words, data):
     """A SYNC between two messages keeps neighbours apart, which else would come as one batch."""

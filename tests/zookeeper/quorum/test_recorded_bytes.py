@@ -82,6 +82,7 @@ def test_packets_are_written_as_apache_writes_them(version: str) -> None:
     assert seen == KINDS
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", VERSIONS)
 def test_packets_that_are_cut_anywhere_are_waited_for(version: str) -> None:
     for _, stream in recorded(version, "quorum"):

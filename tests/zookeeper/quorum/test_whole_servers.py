@@ -9,6 +9,7 @@ from tests.zookeeper.quorum.clients import Seen
 from tests.zookeeper.quorum.storms import ROUGH, check_reads, storm
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [74, 77])
 def test_in_storms_servers_keep_what_they_promise(seed: int):
     clients = storm(seed, ROUGH if seed % 2 else STORMY, 100, ("n4",) if seed % 2 else ())

@@ -98,6 +98,7 @@ def layout(port: int, command: str) -> list[str]:
     return sorted(line.rstrip(",") for line in text.splitlines())
 
 
+@pytest.mark.long
 def test_every_answer_is_laid_out_as_by_apache(tmp_path: Path) -> None:
     names = sorted({command.names[0] for command in COMMANDS.values()} - set(UNLIKE))
 
@@ -160,6 +161,7 @@ def post(server: Running, body: bytes) -> tuple[int, dict[str, Any]]:
     return status, json.loads(answer)
 
 
+@pytest.mark.long
 def test_a_snapshot_that_is_restored_is_served_from_then_on(tmp_path: Path) -> None:
     with serving(tmp_path, *LINES) as server, Wire(server.port) as client:
         client.connect()

@@ -33,6 +33,7 @@ def create(path: str, data: bytes = b"") -> CreateRequest:
     return CreateRequest(path, data, OPEN, 0)
 
 
+@pytest.mark.long
 def test_a_write_is_answered_when_it_is_on_the_disk_and_read_after_a_restart(tmp_path: Path) -> None:
     with serving(tmp_path) as server, Wire(server.port) as client:
         client.connect()
@@ -94,6 +95,7 @@ def test_one_connection_more_than_an_address_may_have_is_closed_at_once(tmp_path
         assert one.call(OpCode.create, create("/a"))[0].err == Code.OK
 
 
+@pytest.mark.long
 def test_tcp_keepalive_can_be_switched_on(tmp_path: Path) -> None:
     for line, asked in (("clientTcpKeepAlive=true", 1), ("clientTcpKeepAlive=false", 0)):
         with serving(tmp_path, line) as server, Wire(server.port) as client:
@@ -154,6 +156,7 @@ def test_a_client_that_does_not_read_is_disconnected_and_delays_no_other(
         assert client.call(OpCode.get_data, GetDataRequest("/a", False))[0].err == Code.OK
 
 
+@pytest.mark.long
 def test_a_client_that_does_not_read_is_not_waited_for_when_its_session_is_over(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -166,6 +169,7 @@ def test_a_client_that_does_not_read_is_not_waited_for_when_its_session_is_over(
         until(lambda: "Connections: 1\n" in four_letters(server.port, "srvr"))
 
 
+@pytest.mark.long
 def test_a_slow_disk_is_logged_with_apaches_message(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     for threshold, told in ((0, True), (60_000, False)):
         caplog.clear()
@@ -192,6 +196,7 @@ def test_a_client_that_knows_of_a_later_transaction_is_closed(tmp_path: Path) ->
         client.connect(ConnectRequest(0, 99, 30_000, 0, bytes(16), False))
 
 
+@pytest.mark.long
 def test_a_session_continues_after_a_restart(tmp_path: Path) -> None:
     with serving(tmp_path) as server, Wire(server.port) as client:
         session = client.connect()

@@ -72,6 +72,7 @@ def answers(port: int) -> dict[str, list[str]]:
     raise AssertionError
 
 
+@pytest.mark.long
 def test_every_four_letter_word_has_the_same_lines_as_apaches(tmp_path: Path) -> None:
     with serving(tmp_path / "ours") as server:
         ours = answers(server.port)

@@ -40,6 +40,7 @@ def test_a_snapshot_is_due_after_every_second_transaction_at_the_most(tmp_path: 
     assert rule.is_due(1, 1)
 
 
+@pytest.mark.long
 def test_a_server_under_load_takes_snapshots_and_begins_new_logs(tmp_path: Path) -> None:
     with serving(tmp_path, "snapCount=20") as server, Wire(server.port) as client:
         client.connect()
@@ -56,6 +57,7 @@ def test_a_server_under_load_takes_snapshots_and_begins_new_logs(tmp_path: Path)
         assert len(decode(GetChildrenResponse, body).children) == next(numbers) + 1  # and /zookeeper
 
 
+@pytest.mark.long
 def test_a_long_log_gets_a_snapshot_before_the_server_starts(tmp_path: Path) -> None:
     """A server that is restarted again and again before a snapshot is finished would replay a longer log each time."""
     with serving(tmp_path) as server, Wire(server.port) as client:
@@ -67,6 +69,7 @@ def test_a_long_log_gets_a_snapshot_before_the_server_starts(tmp_path: Path) -> 
         assert server.server.folder.snapshots()[0].zxid >= zxid
 
 
+@pytest.mark.long
 def test_a_snapshot_taken_while_the_tree_changes_is_set_right_by_the_log(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -100,6 +103,7 @@ def test_purging_counts_whole_snapshots_only(tmp_path: Path) -> None:
     assert kept == ["log.3", "log.4", "log.5", "log.6", "snapshot.3", "snapshot.4", "snapshot.5", "snapshot.6"]
 
 
+@pytest.mark.long
 def test_a_server_purges_when_it_starts(tmp_path: Path) -> None:
     with serving(tmp_path) as server:
         for _ in range(5):

@@ -106,6 +106,7 @@ def both(tmp_path_factory: pytest.TempPathFactory) -> tuple[dict[str, float], di
         return theirs, live_through_everything(server.port)
 
 
+@pytest.mark.long
 def test_every_name_of_apache_is_there(both: tuple[dict[str, float], dict[str, float]]) -> None:
     theirs, ours = both
     per_namespace = {name for name in theirs if name.endswith("_per_namespace")}  # every read would have to pay for it

@@ -244,6 +244,7 @@ def test_one_that_is_larger_than_all_may_be_is_cut_off(tmp_path: Path) -> None:
         assert client.read_all() == b""
 
 
+@pytest.mark.long
 def test_a_longer_buffer_is_taken_where_that_is_allowed_and_read_after_a_restart(tmp_path: Path) -> None:
     for _ in range(2):
         with serving(tmp_path, "jute.maxbuffer=5000000", "preAllocSize=64") as server, Wire(server.port) as client:

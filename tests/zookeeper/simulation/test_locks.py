@@ -13,6 +13,8 @@ from consensus_lab.zookeeper.recipes.exactly_once import create_numbered, number
 from consensus_lab.zookeeper.recipes.locks import Lock, ReadLock, WriteLock, use
 from consensus_lab.zookeeper.simulation import cast
 
+pytestmark = pytest.mark.long
+
 NODES = ("/lock",)
 
 

@@ -46,6 +46,7 @@ NEVER = (
 )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_the_message_says_what_to_write_instead(mistake: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -57,6 +58,7 @@ def test_the_message_says_what_to_write_instead(mistake: str, tmp_path: Path, mo
     assert "Traceback" not in result.output
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("command", [["check"], ["fuzz", "--seeds", "1"], ["lint"]])
 def test_a_forgotten_await_is_told_once(command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -94,6 +96,7 @@ async def lock(zk):
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("command", [["check"], ["fuzz", "--seeds", "100", "--faults", "none"]])
 def test_two_clients_in_one_critical_section_are_found(
     command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -105,6 +108,7 @@ def test_two_clients_in_one_critical_section_are_found(
     assert "c1 and c2 hold /lock at the same time" in result.output
 
 
+@pytest.mark.long
 def test_a_mistake_is_explained_in_chinese(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     body, _ = MISTAKES["asyncio.sleep"]

@@ -21,6 +21,8 @@ from consensus_lab.zookeeper.recipes import (
 )
 from consensus_lab.zookeeper.simulation import cast
 
+pytestmark = pytest.mark.long
+
 ALONE = (
     locks.exclusive,
     locks.ReadLock,

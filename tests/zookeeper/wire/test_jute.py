@@ -53,6 +53,7 @@ def of(cls: type) -> st.SearchStrategy[Any]:
     return st.builds(cls, *(values(hints[field.name]) for field in fields(cls)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cls", RECORDS, ids=lambda cls: cls.__name__)
 @settings(max_examples=20)
 @given(data=st.data())
@@ -63,6 +64,7 @@ def test_a_written_record_reads_back_equal(cls: type, data: st.DataObject) -> No
     assert archive.rest == len(b"what follows")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cls", RECORDS, ids=lambda cls: cls.__name__)
 @settings(max_examples=30)
 @given(noise=st.binary(max_size=200))

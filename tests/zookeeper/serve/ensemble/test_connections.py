@@ -118,6 +118,7 @@ def test_an_observer_takes_nothing_twice(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
+@pytest.mark.long
 def test_a_follower_that_reads_its_tree_for_long_does_not_take_its_leader_for_silent(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -30,6 +30,7 @@ def test_the_log_tells_the_state_in_apaches_words(tmp_path: Path, caplog: pytest
     assert (states[0], "leading - broadcast" in states) == ("looking", True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("setting", ["true", "false"])
 def test_connections_for_votes_may_be_kept_alive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: str) -> None:
     """Else a firewall may forget them, because servers with a leader do not vote."""
@@ -85,6 +86,7 @@ def alone(folder: Path, *lines: str) -> Path:
     return folder / "zoo.cfg"
 
 
+@pytest.mark.long
 def test_a_member_without_a_port_for_clients_votes(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     running = BackgroundServer(read_config(alone(tmp_path)))
     try:

@@ -6,6 +6,8 @@ import asyncio
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
+
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.core.database import Database
@@ -15,6 +17,8 @@ from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import HungUp, Line, lead, playing
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation
+
+pytestmark = pytest.mark.long
 
 
 async def follow_and_log(learners: asyncio.Queue[Line]) -> None:

@@ -124,6 +124,7 @@ def test_a_leader_serves_followers_and_observers(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
+@pytest.mark.long
 def test_a_leader_serves_clients_while_it_reads_its_log_for_a_learner(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -287,6 +288,7 @@ WRONG_LEADERS = {
 UNASKED = (m.SYNC(), m.REVALIDATE(MARK, 0, True), m.PING(Zxid(1, 0)))
 
 
+@pytest.mark.long
 def test_a_follower_leaves_wrong_leaders_and_follows_the_next(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     async def story() -> None:
         async with playing(tmp_path, 1) as ensemble:
@@ -315,6 +317,7 @@ def creation(counter: int, epoch: int = 1) -> Txn:
     return Txn(Zxid(epoch, counter), 1, 1, header + encode(record))
 
 
+@pytest.mark.long
 def test_a_follower_cuts_its_log_and_reads_its_tree_again(tmp_path: Path) -> None:
     """The event loop turns while another thread reads the tree: our server answers votes and operators."""
 

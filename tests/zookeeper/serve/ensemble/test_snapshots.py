@@ -39,6 +39,7 @@ async def turn_until(happened: Callable[[], bool]) -> None:
         await asyncio.sleep(0)
 
 
+@pytest.mark.long
 def test_the_event_loop_turns_between_the_pieces_of_a_tree(tmp_path: Path) -> None:
     folder, database = DataDir(tmp_path, tmp_path), Database()
     for number in range(NODES):

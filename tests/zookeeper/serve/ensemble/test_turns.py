@@ -69,6 +69,7 @@ def test_and_writes_it_in_pieces() -> None:
     asyncio.run(story())
 
 
+@pytest.mark.long
 def test_a_follower_applies_what_it_lacked_in_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def story() -> None:
         turns, parts = Turns(), list[tuple[int, int]]()
@@ -96,6 +97,7 @@ def test_a_follower_applies_what_it_lacked_in_parts(tmp_path: Path, monkeypatch:
     asyncio.run(story())
 
 
+@pytest.mark.long
 def test_a_follower_reads_what_it_lacked_in_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     feed = PacketReader.feed
 
@@ -119,6 +121,7 @@ def test_a_follower_reads_what_it_lacked_in_parts(tmp_path: Path, monkeypatch: p
     asyncio.run(story())
 
 
+@pytest.mark.long
 def test_proposals_that_come_meanwhile_are_logged_in_their_order(tmp_path: Path) -> None:
     """A follower that logged a later one first would acknowledge the earlier ones without having them."""
     new = [creation(counter, epoch=2) for counter in range(1, MANY)]

@@ -84,6 +84,7 @@ def told(path: Path, asked: Asked | None = None) -> list[str]:
     return [re.sub(r"0x1[0-9a-f]{14}|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d| \(digest \S+", "...", each) for each in sentences]
 
 
+@pytest.mark.long
 def test_a_log(folder: Path) -> None:
     assert told(folder / "data/version-2/log.1")[:-1] == [
         "a transaction log, format 2",
@@ -132,6 +133,7 @@ def test_hexadecimal_text_is_read_as_bytes(folder: Path, tmp_path: Path) -> None
     assert told(tmp_path / "hex.txt") == told(folder / "requests")
 
 
+@pytest.mark.long
 def test_the_parts_before_a_damage_are_explained_first(folder: Path, tmp_path: Path) -> None:
     data = bytearray((folder / "data/version-2/log.1").read_bytes())
     data[data.index(b"text")] ^= 1
