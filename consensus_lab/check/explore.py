@@ -24,7 +24,7 @@ from consensus_lab.check.compatibility import REDUCTIONS, refuse_conflicts
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget, NetworkKind, Timers
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.depth_first import DepthFirst, Order, RandomWalks
-from consensus_lab.check.engine.kept import Aspects
+from consensus_lab.check.engine.kept import Aspects, repeats_left_out
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
 from consensus_lab.check.engine.search import INTERRUPT, Progress
@@ -288,6 +288,8 @@ class Exploration:
         )
         verdict = self._verdict(claim, search, earlier)
         growing = suspects(space.locals) if verdict.stopped else ()
+        checks = [claim.goal] if isinstance(claim, Sometimes) else [each.check for each in claim.invariants]
+        found_out += "" if verdict.story else repeats_left_out(checks, space.locals.dropped_repeats)
         return replace(verdict, growing=growing, besides=verdict.besides + found_out)
 
     def _run(
@@ -335,7 +337,9 @@ class Exploration:
         if search.stopped:
             growing = suspects(search.space.locals)
             return settle(Ruling.UNDECIDED, progress=search.progress, stopped=search.stopped, growing=growing)
-        return settle(Ruling.PROVED, progress=search.progress)
+        proved = settle(Ruling.PROVED, progress=search.progress)
+        once = repeats_left_out([claim.goal.check], search.space.locals.dropped_repeats)
+        return replace(proved, besides=proved.besides + once)
 
     def _verdict(self, claim: Claim, search: Searching, earlier: EarlierStages) -> Verdict:
         found = search.found and earlier.whole(search.found)

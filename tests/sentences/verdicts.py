@@ -38,6 +38,7 @@ VERDICTS_OF_SEARCHES = (
     "use fuzz",
     "no nodes are exchanged, because a claim reads the order of decisions",
     "without crashes nothing restarts {nodes}",
+    "a decision that a node repeats counts once",
     "only run, replay and play can judge it",
 )
 RANDOM_RUNS = (

@@ -12,9 +12,10 @@ stops at a limit (`AtLeast`), and `decisions`, which are sorted by node and lack
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import chain, zip_longest
+from itertools import islice
+from math import factorial, prod
 from typing import Any, Literal, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Decision, View
@@ -26,6 +27,8 @@ MOST_TIMEOUTS = 32
 """A search without a bound on timeouts counts them up to this number, if a claim needs it."""
 MOST_ORDERS = 4
 """After this many different `commute` functions the whole order is kept: a claim may make a new one each time."""
+MOST_INTERLEAVINGS = 720
+"""`try_other_decisions` tries every order of the decisions if there are at most so many: those of six nodes."""
 REPETITIONS = (2, 9)
 """How often `try_other_decisions` repeats each decision."""
 
@@ -153,8 +156,9 @@ def try_other_decisions(
     """Raise AspectNotKept if `question` has another answer when the decisions are repeated or in another order.
 
     A `World` has all decisions in the order of time, so a user's claim may count them or compare their places without
-    asking for the chronicle. It is enough that a few other sequences change the answer: whether a run can have them,
-    the next search shows.
+    asking for the chronicle. It is enough that one other sequence changes the answer: whether a run can have it, the
+    next search shows. All orders are tried. Repetitions have no end, so only a few are, and a verdict says so if the
+    search has dropped any (`repeats_left_out`).
     """
     decisions = list(view.decisions)
     for aspect in lacking:
@@ -164,20 +168,33 @@ def try_other_decisions(
 
 
 def _repeated(decisions: list[Decision]) -> Iterator[list[Decision]]:
+    """With all decisions repeated, and with each of them alone."""
     for times in REPETITIONS if decisions else ():
         yield [decision for decision in decisions for _ in range(times)]
+    for place in range(len(decisions)) if len(decisions) > 1 else ():
+        yield [*decisions[: place + 1], *decisions[place:]]
 
 
 def _reordered(decisions: list[Decision]) -> Iterator[list[Decision]]:
-    """With each node as the first, forward and backward: node after node, and the nodes in turn."""
+    """Every order in which the nodes may have decided this. Raises AspectNotKept if there are too many to try."""
     by_node: dict[Address, list[Decision]] = defaultdict(list)
     for decision in decisions:
         by_node[decision.node].append(decision)
-    lanes, tried = list(by_node.values()), [list(map(id, decisions))]
-    for first in range(len(lanes)):
-        turned = lanes[first:] + lanes[:first]
-        for order in (turned, turned[::-1]):
-            for other in (list(chain(*order)), [each for row in zip_longest(*order) for each in row if each]):
-                if (places := list(map(id, other))) not in tried:
-                    tried.append(places)
-                    yield other
+    lanes = list(by_node.values())
+    if factorial(len(decisions)) // prod(factorial(len(lane)) for lane in lanes) > MOST_INTERLEAVINGS:
+        raise AspectNotKept(WHOLE_ORDER)
+    return islice(_interleavings(lanes), 1, None)  # the first is node after node, which was asked already
+
+
+def _interleavings(lanes: list[list[Decision]]) -> Iterator[list[Decision]]:
+    if len(lanes) <= 1:
+        yield lanes[0] if lanes else []
+        return
+    for place, (first, *rest) in enumerate(lanes):
+        for later in _interleavings([*lanes[:place], *([rest] if rest else []), *lanes[place + 1 :]]):
+            yield [first, *later]
+
+
+def repeats_left_out(checks: Iterable[object], dropped: bool) -> str:
+    """A clause for the bound of a search that has dropped a repeated decision which a user's claim might count."""
+    return "; a decision that a node repeats counts once" if dropped and not all(map(is_shipped, checks)) else ""

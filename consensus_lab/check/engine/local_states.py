@@ -164,6 +164,7 @@ class LocalStates:
         self.freeze = freeze or (lambda _, machine: freeze_machine(machine))
         self.remembers = remembers  # whether a node's decisions are part of its local state
         self.repeats = repeats  # whether the same decision twice in a row counts twice
+        self.dropped_repeats = False
         self.steps = 0
         self.coverage = watcher.get()
         if self.coverage is not None:
@@ -238,6 +239,8 @@ class LocalStates:
         for value in decided if self.remembers else ():
             if self.repeats or not (before and alike(before[-1], value)):
                 before = (*before, value)
+            else:
+                self.dropped_repeats = True
         return before
 
     def find(self, me: Address, machine: Machine, decided: tuple[Any, ...]) -> LocalState:

@@ -52,6 +52,13 @@ class Ringer(Process):
             ctx.set_timer(Due(0), 1.0, 3.0)
 
 
+@dataclass
+class Bell(Process):
+    @upon(Go)
+    def ring(self, go: Go, ctx: Context) -> None:
+        ctx.decide("ring")
+
+
 def ringers(*holds: Callable[[Any], object]) -> Cast:
     """Two equal nodes, with the claims C1, C2 ..."""
     claims = [
@@ -172,6 +179,25 @@ def test_what_only_a_world_has_is_judged_by_a_run_alone() -> None:
 def test_a_claim_cannot_catch_that_a_stopped_cluster_lacks_something() -> None:
     cast = ringers(swallowing)
     assert Aftermath(cast, (), {}).unseen(*cast.invariants) == "the order of decisions on different nodes"
+
+
+@pytest.mark.parametrize("order", ["bdac", "cadb", "acbd"])
+def test_every_order_of_decisions_is_found_also_without_the_chronicle(order: str) -> None:
+    cast = Cast("ringers", {node: Bell() for node in "abcd"}, tuple((node, Go()) for node in "abcd"))
+    assert explore(cast).sometimes(lambda view: nodes(view.decisions) == order).proved
+
+
+def test_with_too_many_orders_to_try_a_search_keeps_the_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.check.engine.kept.MOST_INTERLEAVINGS", 1)
+    with pytest.raises(Falsified):
+        explore(ringers(lambda view: nodes(view.decisions) != "baab")).always()
+
+
+def test_a_verdict_says_that_it_has_counted_a_repeated_decision_once() -> None:
+    said = "a decision that a node repeats counts once"
+    assert said in explore(ringers(lambda view: len(set(nodes(view.decisions))) < 3)).always().bounded_by
+    assert said in explore(ringers()).eventually(lambda view: len(set(nodes(view.decisions))) == 2).bounded_by
+    assert said not in explore(ringers(TRUE["repetitions"])).always().bounded_by
 
 
 def test_a_search_keeps_no_more_for_a_claim_that_reads_no_more() -> None:
