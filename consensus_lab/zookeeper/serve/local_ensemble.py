@@ -72,6 +72,14 @@ class ServerProcess:
         """The command that runs the server."""
         return [sys.executable, "-m", "consensus_lab", "zk", "serve", str(self.folder / "zoo.cfg"), *self.options]
 
+    def needless(self, word: str) -> str:
+        """The state in which this command would do nothing, if the server is in it. Else the empty string."""
+        if not self.runs:
+            return "down" if word in ("stop", "kill", "pause") else ""
+        if self.paused:
+            return "paused already" if word == "pause" else ""
+        return "running already" if word == "start" else ""
+
     def start(self) -> None:
         """Start the server, or continue it if it is paused."""
         if self.paused and self.process is not None:
@@ -154,6 +162,13 @@ class LocalEnsemble:
         clients = [self.port + number for number in range(len(sids))]
         for port in clients:
             refuse_taken(port)
+        before = len(list(self.folder.glob("server*/zoo.cfg")))
+        if before not in (0, len(sids)):
+            alone = ", which runs standalone" if len(sids) == 1 else ""
+            self.say(
+                f"warning: {self.folder} holds the data of {before} server{'s' * (before > 1)}, and this ensemble has "
+                f"{len(sids)}{alone}. Committed writes may be lost; for another size, use another folder"
+            )
         ports = iter(free_ports(2 * len(sids), set(clients)))
         members = []
         for sid in sids:
@@ -213,6 +228,9 @@ class LocalEnsemble:
             self.say(f"{word} needs the number of a server ({known}) or the word leader, as in: {word} 1")
             return
         for server in (self.servers[int(number)] for number in chosen):
+            if state := server.needless(word):
+                self.say(f"server {server.sid} is {state}: nothing to {word}")
+                continue
             match word:
                 case "start":
                     server.start()
