@@ -38,6 +38,7 @@ class Story:
     native: bool = True  # whether the cast runs on the links of its protocol
     way: str = "The shortest run"
     found_by: str = "search"
+    starts: bool = True  # False if a rule raised at the start: then there is no world to look at
 
     @cached_property
     def sentences(self) -> tuple[str, ...]:
@@ -58,7 +59,7 @@ class Story:
         """The steps, where the trace was saved, and the command that opens it."""
         at_once = "" if self.ending.endswith("the next step)") else "This is so before the first step."
         lines = [self.length if self.trace else at_once, str(self)]
-        return "\n".join([*filter(None, lines), self._where()])
+        return "\n".join(filter(None, [*lines, self._where() if self.starts else ""]))
 
     @property
     def length(self) -> str:
@@ -98,7 +99,7 @@ def tell_story(cast: Cast, claim: Claim, found: Found, bound: Bound, *, native: 
 
 def tell_failure(cast: Cast, failure: RuleFailed) -> Story:
     """A rule that raised before the first step."""
-    return Story(cast, WorldTrace(), str(failure))
+    return Story(cast, WorldTrace(), str(failure), starts=False)
 
 
 def _failing(cast: Cast, choices: Sequence[Choice], failure: RuleFailed) -> Story:

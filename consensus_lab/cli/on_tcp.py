@@ -60,18 +60,21 @@ def requests_of(scenario: Scenario, simulated: Performance) -> list[tuple[Addres
 
 
 def print_result(left: Aftermath) -> None:
-    """Print the result for each invariant, and what each node decided."""
+    """Print the result for each invariant, what each node decided, and which claims were not judged."""
     refuted = {violation.invariant.name: violation.witness for violation in left.violations()}
     click.echo()
     for claim in left.cast.invariants:
         unseen = left.unseen(claim)
         verdict = f"✗ {claim}: {refuted[claim.name]}" if claim.name in refuted else f"✓ {claim}"
         click.echo(f"  ? {claim}: not judged, it needs {unseen}" if unseen else f"  {verdict}")
-    if any(map(left.unseen, left.cast.invariants)):
-        click.echo("  Run it without --on tcp to judge all claims.")
     click.echo()
     for address in left.cast.addresses:
         click.echo(f"  {address:<12} {known_decisions(left, address)}")
+    unjudged = [claim.name for claim in left.cast.invariants if left.unseen(claim)]
+    if unjudged:
+        judged = [claim.name for claim in left.cast.invariants if claim.name not in unjudged]
+        click.echo(f"\n  Judged: {', '.join(judged) or 'none'}. Not judged: {', '.join(unjudged)}.")
+        click.echo("  The exit code covers only what was judged. Run it without --on tcp to judge all claims.")
 
 
 def known_decisions(left: Aftermath, address: Address) -> str:

@@ -11,7 +11,8 @@ from consensus_lab.cli.arguments import ScenarioName
 from consensus_lab.cli.report import print_result, print_steps
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import Record, read
-from consensus_lab.scenarios.replay import is_trace, load_trace, replay
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace, replay
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.targets import scenario_of
 
@@ -35,7 +36,7 @@ def command(trace: str, quiet: bool) -> None:
     except CannotStart as error:
         fail(f"{trace}: {error}")
     if not quiet:
-        print_steps(replayed.trace, record.captions)
+        print_steps(replayed.trace, captions_of(replayed))
     end = replayed.trace[-1].world if replayed.trace else replayed.start
     print_result(replayed.start, replayed.trace, replayed.violations())
     if failure:
@@ -46,6 +47,24 @@ def command(trace: str, quiet: bool) -> None:
         fail(f"{trace}, {replayed.change}")
     if end.violations():
         fail(f"an invariant is violated at the end: {'; '.join(map(str, end.violations()))}")
+
+
+def captions_of(replayed: Replayed) -> dict[int, list[str]]:
+    """The recorded sentences. Those that may not be true of this run are marked.
+
+    These are all from the first step that differs, and a refutation if nothing is violated: a mended claim changes no
+    step.
+    """
+    record, same = replayed.record, len(replayed.trace) + (0 if replayed.diverged else 1)
+    if replayed.changed:
+        same = record.lines.index(replayed.changed)
+    holds = not any(replayed.violations())
+
+    def told(at: int, sentence: str) -> str:
+        stale = at >= same or (holds and ": refuted, " in sentence)
+        return tr("As recorded: {sentence}", sentence=translated(sentence)) if stale else sentence
+
+    return {at: [told(at, sentence) for sentence in sentences] for at, sentences in record.captions.items()}
 
 
 def recorded(target: str) -> tuple[Record, Cast, str | None]:

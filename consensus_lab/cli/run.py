@@ -89,7 +89,10 @@ def command(
 
     It can also be a recipe for ZooKeeper's clients, as FILE.py:RECIPE.
 
-    Exit code 0: the script ran to its end and every invariant held. 1: it failed. 2: invalid input.
+    Exit code 0: the script ran to its end and every invariant that was judged held. 1: it failed. 2: invalid input.
+
+    A simulated run judges every invariant after every step. With --on tcp they are judged once, at the end, and those
+    that need more than decisions and journals are not judged. The last lines name them; the exit code can still be 0.
     """
     loaded = scenario_of(scenario)
     resized = loaded if nodes is None else replace(loaded, cast=with_nodes(loaded.cast, nodes))

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import click
 
-from consensus_lab.cli import BROKEN, example
+from consensus_lab.cli import BROKEN, example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.grade import MEMORY, PATIENCE
@@ -18,12 +18,15 @@ from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import in_clauses
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.script_runner import CannotStart, switched_on
 from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
 from consensus_lab.sweep.kinds import BOUNDS, common_row
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
+from consensus_lab.sweep.submissions import passed_over
 from consensus_lab.sweep.submissions import submissions as handed_in
 from consensus_lab.sweep.tally import Tally
 
@@ -110,7 +113,13 @@ seconds = click.option(
 @shared
 def seeds(target: str, words: str, seeds: int, **options: Any) -> None:
     """Run many random seeds, as "consensus-lab fuzz" does, and list those that violate an invariant."""
-    carry_out(Work("seeds", common_to(target, words)), range(1, seeds + 1), options)
+    common = common_to(target, words)
+    try:
+        with rule_limit():
+            switched_on(cast_of(target, read_parameters(words)))
+    except CannotStart as error:  # every seed would fail in the same way
+        fail(str(error))
+    carry_out(Work("seeds", common), range(1, seeds + 1), options)
 
 
 @command.command(
@@ -194,10 +203,8 @@ def submissions(
     """
     common = {"patience": timeout, "strict": strict, "memory": memory}
     items, kept = handed_in(paths), KeptResults(resume, common) if resume else None
-    if kept is None:
-        carry_out(Work("submissions", common), items, options, batch=1)
-    else:
-        carry_out(Work("submissions", common), kept.left(items), options, batch=1, kept=kept)
+    left = items if kept is None else kept.left(items)
+    carry_out(Work("submissions", common), left, options, batch=1, kept=kept, ignored=passed_over(paths))
 
 
 def common_to(target: str, words: str) -> dict[str, Any]:
@@ -242,6 +249,7 @@ def carry_out(
     options: dict[str, Any],
     batch: int | None = None,
     kept: KeptResults | None = None,
+    ignored: Collection[Path] = (),
 ) -> None:
     """Run the sweep, write the report, and exit with the code for its result."""
     engine = engine_of(options)
@@ -256,7 +264,7 @@ def carry_out(
             progress.show(f"{len(sweep.tally.failures):,} failed, {sweep.seconds:.0f} s", sweep.tally.done)
 
         sweep.run(items, batch=options["batch"] or batch, tell=tell)
-    for line in report_lines(sweep):
+    for line in report_lines(sweep, ignored):
         click.echo(in_clauses(line))
     for path, form in ((options["json_file"], as_json), (options["csv_file"], as_csv)):
         if path is not None:

@@ -8,12 +8,12 @@ It may not be a mistake. Only the claims of an exercise decide whether it passes
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from consensus_lab import protocols as library
 from consensus_lab.kernel import Address, Cast, Process
-from consensus_lab.kernel.cast import protocol_reference
+from consensus_lab.kernel.cast import SHIPPED, protocol_reference
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol
@@ -21,6 +21,8 @@ from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
 
 NOTHING = "nothing"
 HEADLINE = "The first difference from the library"
+OWN_HEADLINE = "The first difference from the base class"
+"""For a user's own protocol, in which the library has no class."""
 LINES = 3
 """The number of lines that describe a difference."""
 
@@ -37,6 +39,7 @@ class Difference:
     rule: str  # of the class that is compared
     yours: str
     reference: str
+    own_base: bool = False  # whether the reference is a class of the user's, too
 
     def lines(self) -> Iterator[str]:
         """The difference as lines of a report."""
@@ -46,15 +49,19 @@ class Difference:
             if self.step
             else tr("the start")
         )
-        yield f"{tr(HEADLINE)}: {where}{rule}."
+        yield f"{tr(OWN_HEADLINE) if self.own_base else tr(HEADLINE)}: {where}{rule}."
         yield "  " + tr("here:    {yours}", yours=self.yours)
-        yield "  " + tr("library: {reference}", reference=self.reference)
+        if self.own_base:
+            yield "  " + tr("base:    {reference}", reference=self.reference)
+        else:
+            yield "  " + tr("library: {reference}", reference=self.reference)
 
 
 def told_in(message: str) -> list[str]:
     """The lines of a report's message that describe a difference, if it has one."""
     lines = [line.strip() for line in message.splitlines()]
-    at = next((number for number, line in enumerate(lines) if line.startswith(tr(HEADLINE))), len(lines))
+    headlines = tr(HEADLINE), tr(OWN_HEADLINE)
+    at = next((number for number, line in enumerate(lines) if line.startswith(headlines)), len(lines))
     return lines[at : at + LINES]
 
 
@@ -66,6 +73,14 @@ def first_difference(cast: Cast, steps: Sequence[WorldStep], raised: RuleFailed 
     reference = with_library_classes(cast)
     if reference is None:
         return None
+    found = _first_difference(cast, reference, steps, raised)
+    bases = (library_class(kind) for kind in own_classes(cast).values())
+    return found and replace(found, own_base=not any(base.__module__.startswith(SHIPPED) for base in bases if base))
+
+
+def _first_difference(
+    cast: Cast, reference: Cast, steps: Sequence[WorldStep], raised: RuleFailed | None
+) -> Difference | None:
     world, count = World.of(reference), len(steps) + bool(raised and raised.pick)
     found = _difference_at_the_start(World.of(cast), world)
     if found:

@@ -5,17 +5,18 @@ It is the same in the simulator, in the checker and on a real host.
 
 from __future__ import annotations
 
+import dis
 import inspect
 import traceback
 from collections.abc import Iterable
 from traceback import FrameSummary
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
 from consensus_lab.kernel.harmless import shortened
 from consensus_lab.kernel.message import Address
-from consensus_lab.kernel.process import Process
+from consensus_lab.kernel.process import Process, Rule
 
 SENDING = {"send", "broadcast"}
 """The methods of a context that take an address."""
@@ -55,19 +56,34 @@ def where_raised(process: Process, rule: str, error: BaseException) -> FrameSumm
     return next(reversed(own or frames), None)
 
 
-def stranger(to: Address, addresses: Iterable[Address], process: Process) -> ValueError:
+def stranger(to: Address, addresses: Iterable[Address], process: Process, rule: Rule | None) -> ValueError:
     """The error for a message to a node that does not exist.
 
-    It is noticed only after the rule has returned, so its traceback has no line of the rule. Its place is therefore the
-    first method of the process that sends anything.
+    It is noticed only after the rule has returned, so its traceback has no line of the rule. Its place is therefore
+    looked for in the methods that the rule can reach and that send: the line that spells the address, or else the first
+    of these methods.
     """
     error = ValueError(f"it sends to {to!r}, which is neither {CLIENT!r} nor one of {', '.join(addresses)}")
-    made = (method for kind in type(process).__mro__ for method in vars(kind).values())
-    methods = (method for method in made if isinstance(method, FunctionType))
-    code = next((method.__code__ for method in methods if SENDING & set(method.__code__.co_names)), None)
-    if code is not None:
-        error.place = f"{code.co_filename}, {code.co_name}"  # type: ignore[attr-defined]
+    sending = [code for code in _reached(process, rule.method if rule else "") if SENDING & set(code.co_names)]
+    spelled = [
+        f"{code.co_filename}, line {step.positions.lineno}"
+        for code in sending
+        for step in dis.get_instructions(code)
+        if step.opname == "LOAD_CONST" and step.argval == to and step.positions
+    ]
+    places = spelled or [f"{code.co_filename}, {code.co_name}" for code in sending]
+    error.place = places[0] if places else f"in {type(process).__name__}"  # type: ignore[attr-defined]
     return error
+
+
+def _reached(process: Process, rule: str) -> list[CodeType]:
+    """The code of a rule and of the methods that it names, directly or through others. Subclasses come first."""
+    made = [(name, method) for kind in type(process).__mro__ for name, method in vars(kind).items()]
+    codes = [(name, inspect.unwrap(method).__code__) for name, method in made if isinstance(method, FunctionType)]
+    names = {rule}
+    while more := {used for name, code in codes if name in names for used in code.co_names} - names:
+        names |= more
+    return [code for name, code in codes if name in names]
 
 
 def _suspects(process: Process, frame: FrameSummary | None) -> str:

@@ -6,6 +6,8 @@ their disks. A view can be a simulated world, a state of the checker, or the sta
 
 from __future__ import annotations
 
+import inspect
+import traceback
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import update_wrapper
@@ -120,6 +122,7 @@ class View(Protocol):
 
 
 Check = Callable[[View], str | None]
+WHAT_TO_RETURN = "a claim returns None if it holds, or a sentence that says what refutes it"
 
 
 class Violation(NamedTuple):
@@ -154,15 +157,33 @@ class Invariant:
         return f"{self.name} ({translated(self.sentence)})"
 
     def refute(self, view: View) -> Violation | None:
-        """The violation in this view, or None. A check that raises counts as a violation. Raises Unseen."""
+        """The violation in this view, or None. Raises Unseen.
+
+        A check that raises, or returns True or False, has not shown that the claim holds. That counts as a violation,
+        whose witness names the place of the mistake.
+        """
         try:
-            witness = self.check(view)
+            witness: str | bool | None = self.check(view)
         except Unseen as unseen:
             unseen.claim = self
             raise
         except Exception as error:
-            witness = f"the check itself failed with {type(error).__name__}: {error}"
-        return None if witness is None else Violation(self, witness)
+            witness = f"{_place(self.check, error)}the check itself failed with {type(error).__name__}: {error}"
+        if witness is None:
+            return None
+        if isinstance(witness, bool):
+            witness = f"{_place(self.check)}the check returned {witness}: {WHAT_TO_RETURN}"
+        return Violation(self, witness)
+
+
+def _place(check: Check, error: Exception | None = None) -> str:
+    """``in mine.py, line 7, ``: the last line that ran in the file of the check, or else the line where it begins."""
+    code = getattr(inspect.unwrap(check), "__code__", None)
+    if code is None:
+        return ""
+    ran = traceback.walk_tb(error.__traceback__ if error else None)
+    lines = [code.co_firstlineno, *(line for frame, line in ran if frame.f_code.co_filename == code.co_filename)]
+    return f"in {code.co_filename}, line {lines[-1]}, "
 
 
 def invariant(name: str, sentence: str) -> Callable[[Check], Invariant]:

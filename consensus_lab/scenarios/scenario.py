@@ -17,6 +17,7 @@ import consensus_lab
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Header, header_for
+from consensus_lab.kernel.typed_text import version_in
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_name, scenario_path, words_of
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.polls import Poll
@@ -200,5 +201,8 @@ def _from_module(path: Path, wanted: str = "") -> Scenario:
 
 
 def _from_text(path: Path) -> Scenario:
-    read = read_script(read_text(path), str(path))
+    text = read_text(path)
+    if version_in(text, "history") is not None:
+        raise BadInput(f"{path} is a history: 'consensus-lab linearizable' judges it")
+    read = read_script(text, str(path))
     return Scenario(read.title, read.cast, read.perform, read.summary, read.seed, read.conditions)

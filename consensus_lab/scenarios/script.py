@@ -30,6 +30,7 @@ from consensus_lab.scenarios.claims import BadClaim, read_claim
 from consensus_lab.scenarios.cost_limits import read_cost_limit
 from consensus_lab.scenarios.did_you_mean import nearest
 from consensus_lab.scenarios.polls import FORM, BadPoll, read_poll
+from consensus_lab.scenarios.roles import protocol_with
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.scenarios.user_files import BadCast, BadInput, whole_number
 from consensus_lab.scenarios.user_modules import located
@@ -205,7 +206,8 @@ def _interpret(words: dict[str, tuple[int, str]], where: str) -> TextScript:
     try:
         folder = Path(where).absolute().parent
         cast_words = [(word, located(text, folder)) for word, text in read_parameters(value("cast"))]
-        cast = make_cast(located(value("protocol"), folder), cast_words)
+        name, own = protocol_with(located(value("protocol"), folder))
+        cast = make_cast(name, [*cast_words, *own])
     except (BadInput, BadText) as error:
         known = "cast" if isinstance(error, BadCast | BadText) else "protocol"
         raise ScriptError(where, words.get(known, words["protocol"])[0], str(error)) from None

@@ -14,8 +14,6 @@
 from __future__ import annotations
 
 import os
-import sys
-import typing
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -34,14 +32,16 @@ from consensus_lab.scenarios.catalogue import (
 )
 from consensus_lab.scenarios.free_run import free_run
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
+from consensus_lab.scenarios.roles import Playing as Playing
+from consensus_lab.scenarios.roles import has_cast as has_cast
+from consensus_lab.scenarios.roles import part_of as part_of
+from consensus_lab.scenarios.roles import roles as roles
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in
 from consensus_lab.sim import WorldTrace
 
 Parameters = Iterable[tuple[str, str]]
-Playing = tuple[str, tuple[tuple[str, str], ...]]
-"""A protocol, and the parameter of its cast that takes a class of the user's, if there is one."""
 
 
 def cast_of(target: str, parameters: Parameters = (), *, search: bool = False) -> Cast:
@@ -175,34 +175,3 @@ def loaded(name: str, parameters: Iterable[tuple[str, str]], *, search: bool = F
     said = dict(parameters := tuple(parameters))
     yield from parameters
     yield from ((word, text) for word, text in usual if word not in said)
-
-
-def part_of(kind: type) -> tuple[str, str]:
-    """The protocol in which a class plays, and the parameter of its cast that takes it. Raises BadInput for none."""
-    homes = dict.fromkeys(base.__module__ for base in kind.__mro__ if issubclass(base, Process) and base is not Process)
-    files = [str(getattr(sys.modules.get(home), "__file__", None) or "") for home in homes]
-    own = [quoted(file) for home, file in zip(homes, files, strict=True) if has_cast(home)]
-    for name in (*protocols(), *own):
-        for role, reference in roles(name):
-            if issubclass(kind, reference):
-                return name, role
-    known = ", ".join(dict.fromkeys(reference.__name__ for name in protocols() for _, reference in roles(name)))
-    raise BadInput(
-        f"{kind.__name__} cannot be run: no protocol uses it. It must be a subclass of one of {known}, or of a class "
-        f"that the "
-        "function 'cast' of your own protocol takes, as 'server: type[Server] | None = None'"
-    )
-
-
-def has_cast(home: str) -> bool:
-    """Whether this module of the user's has a function `cast` of its own."""
-    maker = getattr(sys.modules.get(home), "cast", None)
-    return callable(maker) and getattr(maker, "__module__", None) == home
-
-
-def roles(name: str) -> Iterator[tuple[str, type]]:
-    """The parameters of a protocol's cast that take a class, and the reference class that each stands in for."""
-    for role, hint in typing.get_type_hints(protocol(name).cast).items():
-        for choice in typing.get_args(hint):
-            if typing.get_origin(choice) is type:
-                yield role, typing.get_args(choice)[0]

@@ -81,7 +81,7 @@ class Draft:
             asked, free = node.handle(sender, message, self.now / MICROSECOND)
             for effect in asked:
                 if type(effect) is Send and effect.to not in self.machines and effect.to != CLIENT:
-                    raise stranger(effect.to, self.machines, node.process)
+                    raise stranger(effect.to, self.machines, node.process, node.rule)
         except (Exception, SystemExit) as error:  # a rule that leaves the program has failed like any other
             rule = node.rule.method if node.rule else "rule_for"
             raise RuleFailed(me, completed(node.process), rule, render(message), error) from error

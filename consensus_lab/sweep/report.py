@@ -5,16 +5,18 @@ from __future__ import annotations
 import csv
 import io
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from pathlib import Path
 
 from consensus_lab.kernel.harmless import one_line, shortened, spreadsheet_cell
+from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.tally import Row
+from consensus_lab.sweep.tally import Row, Tally
 
 FORMAT, VERSION = "consensus-lab-sweep", 1
 SHOWN = 20
-"""The most failures that are printed. The files have all of them."""
+"""The most failures that are printed. The files have all of them. Of a class, every student is printed."""
 LONGEST_NUMBER = 100
 
 NBGRADER = (
@@ -23,19 +25,38 @@ NBGRADER = (
 )  # fmt: skip
 
 
-def report_lines(sweep: Sweep) -> Iterator[str]:
-    """The result as lines of text."""
+def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
+    """The result as lines of text. `ignored`: the files and folders of a class that hold no submission."""
     yield f"{summary(sweep)}\n"
-    shown = [(shortened(one_line(row["item"])), row["what"]) for row in in_order(sweep.tally.failures)[:SHOWN]]
-    width = max((len(item) for item, _ in shown), default=0)
+    rows = students(sweep.tally) if sweep.work.kind == "submissions" else in_order(sweep.tally.failures)[:SHOWN]
+    shown = [(shortened(one_line(row["item"])), row["what"]) for row in rows]
+    width = max((columns(item) for item, _ in shown), default=0)
     for item, what in shown:
-        yield f"  {item:<{width}}  {shortened(what.partition(chr(10))[0])}"
-    if len(sweep.tally.failures) > SHOWN:
-        yield f"  ... and {len(sweep.tally.failures) - SHOWN} more"
+        yield f"  {padded(item, width)}  {shortened(what.partition(chr(10))[0])}".rstrip()
+    if len(sweep.tally.failures) > len(rows):
+        yield f"  ... and {len(sweep.tally.failures) - len(rows)} more"
+    for path in ignored:
+        yield "  " + tr("not graded, no submission found in {path}", path=one_line(str(path)))
+    if (
+        sweep.work.kind == "seeds"
+        and sweep.tally.done
+        and not (sweep.tally.failures or sweep.tally.counters["decisions"])
+    ):
+        yield "  " + tr("no node ever decided, so little was tested")
     for row in sweep.lost:
         yield f"  not done: {one_line(', '.join(row['items']))}: {row['why']}"
     if sweep.interrupted:
         yield "  interrupted: these figures do not include unfinished checks"
+
+
+def students(tally: Tally) -> list[Row]:
+    """A row for every student, with the points and the first thing that is wrong."""
+    points = {row["student"]: f"{row['score']:g}/{row['max_score']:g}" for row in tally.rows}
+    wrong = {row["item"]: row["what"] for row in tally.failures}
+    width = max(map(len, points.values()), default=0)
+    return in_order(
+        [{"item": name, "what": f"{points.get(name, ''):>{width}}  {wrong.get(name, '')}"} for name in points | wrong]
+    )
 
 
 def summary(sweep: Sweep) -> str:
@@ -93,9 +114,9 @@ def grade_row(row: Row) -> Row:
     }
 
 
-def _table(columns: tuple[str, ...], rows: list[Row]) -> str:
+def _table(names: tuple[str, ...], rows: list[Row]) -> str:
     text = io.StringIO()
-    writer = csv.DictWriter(text, columns, restval="", extrasaction="ignore", lineterminator="\n")
+    writer = csv.DictWriter(text, names, restval="", extrasaction="ignore", lineterminator="\n")
     writer.writeheader()
     writer.writerows({name: spreadsheet_cell(value) for name, value in row.items()} for row in rows)
     return text.getvalue()

@@ -29,6 +29,12 @@ def submissions(paths: Iterable[Path]) -> list[Row]:
     return [found[student] for student in sorted(found)]
 
 
+def passed_over(paths: Iterable[Path]) -> list[Path]:
+    """The files and folders in these folders that hold no submission. Each may be a student who would get no grade."""
+    entries = (entry for path in paths if path.is_dir() for entry in _entries(path))
+    return [entry for entry in entries if entry.name != "__pycache__" and not _handed_in(entry)]
+
+
 def _files(path: Path) -> Iterator[tuple[str, Path]]:
     if path.is_file():
         yield _student(path), path
@@ -36,10 +42,15 @@ def _files(path: Path) -> Iterator[tuple[str, Path]]:
     if not path.is_dir():
         raise BadInput(f"there is no file or folder {path}")
     for entry in _entries(path):
-        if entry.is_dir():
-            yield from ((_student(file) if _is_pack(file) else entry.name, file) for file in _answers_in(entry))
-        elif _is_pack(entry) or python_name(entry):
-            yield _student(entry), entry
+        for file in _handed_in(entry):
+            yield entry.name if entry.is_dir() and not _is_pack(file) else _student(file), file
+
+
+def _handed_in(entry: Path) -> list[Path]:
+    """The submissions in one file or folder of the class's folder."""
+    if entry.is_dir():
+        return _answers_in(entry)
+    return [entry] if _is_pack(entry) or python_name(entry) else []
 
 
 def _answers_in(folder: Path) -> list[Path]:

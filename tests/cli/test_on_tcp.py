@@ -1,5 +1,6 @@
 """``run --on tcp``: every role a process of its own, with real sockets and a real disk."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.long
 
 def invoke(*arguments: str) -> tuple[int, str]:
     shown = CliRunner().invoke(main, ["run", *arguments, "--on", "tcp"])
-    return shown.exit_code, shown.output
+    return shown.exit_code, re.sub(r"\n  Judged: .*\n.*\n", "", shown.output)  # so that the decisions come last
 
 
 @pytest.mark.parametrize(("scenario", "verdict"), [("commits", "Commit(T1)"), ("one-votes-no", "Abort(T1)")])

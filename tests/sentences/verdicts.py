@@ -80,6 +80,7 @@ SWEEPS = (
     "this process",
     "{count} processes",
     "... and {count} more",
+    "not graded, no submission found in {path}",
     "these figures do not include unfinished checks",
 )
 COUNTERS = (

@@ -69,7 +69,7 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     assert [row["score"] for row in rows] == ["0.0", "0.0", "0.0"]
     assert rows[0]["assignment"] == "01_two_phase_commit"
     assert float(rows[0]["max_score"]) > 0
-    assert f"cem  {tmp_path / 'class' / 'cem.py'} does not say which lesson it is of" in shown.output
+    assert f"0/0  {tmp_path / 'class' / 'cem.py'} does not say which lesson it is of" in shown.output
 
 
 @pytest.mark.long
@@ -140,3 +140,11 @@ def test_nobody_is_left_out_for_the_way_in_which_the_file_was_handed_in(tmp_path
     found = submissions([tmp_path / "class"])
     assert [row["student"] for row in found] == ["ada", "bob", "cem", "dan", "eve", "fay"]
     assert {row["text"] for row in found} == {BLANK}
+
+
+def test_the_summary_has_points_in_columns_and_names_what_was_not_graded(tmp_path: Path) -> None:
+    for name in ("adam.py", "李娜.py", "essay.pdf", "bob/notes.txt", "__pycache__/adam.pyc"):
+        hand_in(tmp_path / name, "x = 1\n")
+    lines = sweep("submissions", tmp_path, "--workers", 1).output.splitlines()
+    assert [line.partition("  0/0  ")[0] for line in lines[2:4]] == ["  adam", "  李娜"]
+    assert lines[4:] == [f"  not graded, no submission found in {tmp_path / name}" for name in ("bob", "essay.pdf")]

@@ -180,7 +180,7 @@ class NodeEngine:
             asked, free = node.handle(sender, message)
             for effect in asked:
                 if isinstance(effect, Send) and effect.to not in self._first.machines and effect.to != CLIENT:
-                    raise stranger(effect.to, self._first.machines, node.process)
+                    raise stranger(effect.to, self._first.machines, node.process, node.rule)
         except (Exception, SystemExit) as error:  # as in a World
             rule = node.rule.method if node.rule else "rule_for"
             failure = RuleFailed(node.me, completed(node.process), rule, render(message), error)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Process, upon
+from consensus_lab.kernel.message import unchanging
 from consensus_lab.protocols.ping.messages import AnswerOverdue, Book, Done, Failure, Refused, Request, Success, Unknown
 
 ANSWER_WITHIN = 1.0
@@ -46,7 +47,7 @@ class Caller(Process):
 
     def conclude(self, outcome: Success | Failure | Unknown, ctx: Context) -> None:
         """Report the result, but only once."""
-        if self.waiting_for == outcome.seat:
+        if self.waiting_for == unchanging(outcome).seat:
             self.waiting_for = None
             ctx.cancel_timer(AnswerOverdue(outcome.seat))
             ctx.decide(outcome)
