@@ -147,10 +147,9 @@ def before(window: Window) -> str:
 
 def after(window: Window) -> list[str]:
     """Which operations have no order, and which ones do not matter."""
-    count = len(window.operations)
-    this = (
-        "This operation is impossible" if count == 1 else f"These {count} have no order in which each gives its answer"
-    )
+    count, first = len(window.operations), window.operations[0]
+    several = f"These {count} have no order in which each gives its answer"
+    this = f"{first.client}'s {first} is impossible" if count == 1 else several
     if not window.free:
         return [f"{this}{possible(window) if count == 1 else ''}."]
     return [f"{this}, no matter when, or whether, the following took effect:", f"  {', '.join(counted(window.free))}"]
