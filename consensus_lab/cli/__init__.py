@@ -60,8 +60,7 @@ EXIT_CODES = (
     "0    success",
     "1    a check failed: an invariant is violated, or a test fails",
     "2    invalid input; the message says what is wrong and what is allowed",
-    "3    inconclusive: a limit or Ctrl-C ended it, a claim was not judged,",
-    "     or the grader could not run",
+    "3    inconclusive: a limit or Ctrl-C ended it, or something was not judged",
     "130  Ctrl-C in any other command",
     "141  the output was closed, as by `| head`",
 )
