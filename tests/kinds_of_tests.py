@@ -4,11 +4,13 @@ A test without a mark is quick and needs no program but Python. One marked `long
 runs. Both commands always play the same seeds, so the same code gets the same result.
 
 `make soak` looks for new bugs instead. It runs the property tests and those that take the fixture `first_seed` or
-`amount`, from a new seed and with the larger amount, and the tests marked `soak`, which no other command runs.
+`amount`, from a new seed and with the larger amount. It also runs the tests marked `soak`, which no other command runs,
+and all cases of the tests marked `sample`, of which the other commands run a fixed few.
 """
 
 import shlex
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -64,17 +66,31 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    def is_wanted(item: pytest.Item) -> bool:
-        only_soaked = item.get_closest_marker("soak") is not None
-        if config.getoption("--soak"):
-            return only_soaked or is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
-        return not only_soaked
-
-    config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
-    items[:] = filter(is_wanted, items)
+    if config.getoption("--soak"):
+        wanted = {item for item in items if is_soaked(item)}
+    else:
+        wanted = {item for item in items if not item.get_closest_marker("soak")} - set(outside_the_samples(items))
+    config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
+    items[:] = [item for item in items if item in wanted]
     if not config.getoption("--soak"):
         for test in {item.function for item in items if hasattr(item.function, "hypothesis")}:
             play_a_sample(test)
+
+
+def is_soaked(item: pytest.Item) -> bool:
+    marked = item.get_closest_marker("soak") or item.get_closest_marker("sample")
+    return bool(marked) or is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
+
+
+def outside_the_samples(items: list[pytest.Item]) -> Iterator[pytest.Item]:
+    """`sample(every=3)` keeps the first, fourth ... case of a test; `sample("01", "12")` those whose ids begin so."""
+    seen: Counter[object] = Counter()
+    for item in items:
+        if mark := item.get_closest_marker("sample"):
+            place = seen[item.function]
+            seen[item.function] += 1
+            if not item.callspec.id.startswith(mark.args) if mark.args else place % mark.kwargs["every"]:
+                yield item
 
 
 def play_a_sample(test: Any) -> None:

@@ -12,7 +12,6 @@ from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.scenarios.catalogue import protocols
-from tests.grading.lessons import sample_of_lessons
 
 pytestmark = pytest.mark.long
 
@@ -50,6 +49,7 @@ def invoke(*arguments: object) -> Result:
     return CliRunner().invoke(main, list(map(str, arguments)))
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("name", protocols())
 def test_the_shipped_protocols_are_clean(name: str) -> None:
     shown = invoke("lint", name)
@@ -61,7 +61,8 @@ def test_so_is_the_text_of_the_exercises(lesson: Lesson) -> None:
     assert lint_file(lesson.folder / "exercise.py") == []
 
 
-@pytest.mark.parametrize("lesson", sample_of_lessons("01", "09"))
+@pytest.mark.sample("01", "09")
+@pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
 def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson) -> None:
     assert invoke("lint", lesson.folder / "exercise.py").output == "nothing found\n"
 

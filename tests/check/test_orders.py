@@ -64,6 +64,7 @@ def of(mutant: Any) -> Exploration:
     return explore(two_phase_commit.cast(**mutant.cast, **{mutant.role: mutant.kind}), crashes=1)
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("mutant", ALONE, ids=lambda mutant: mutant.name)
 def test_depth_first_the_same_wrong_answers_fall_by_a_way_that_may_be_longer(mutant: Any) -> None:
     claim = Always(two_phase_commit.INVARIANTS)

@@ -98,6 +98,7 @@ def all_names(exchangeable: tuple[Family, ...]) -> list[dict[str, str]]:
     ]
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [
@@ -131,6 +132,7 @@ WHOLE = [pytest.param(mutant, id=mutant.name) for mutant in bank("two-phase-comm
 """The wrong answers that are searched from the first step on."""
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("mutant", WHOLE)
 def test_every_wrong_answer_is_refuted_in_as_many_steps(mutant: Mutant) -> None:
     with pytest.raises(Falsified) as refused:

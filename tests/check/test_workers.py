@@ -79,6 +79,7 @@ SEARCHES = {
 }
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.long
 @pytest.mark.parametrize("name", SEARCHES)
 def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name: str, forked: list[int]) -> None:

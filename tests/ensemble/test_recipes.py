@@ -22,6 +22,7 @@ def done_twice_more(work: Work, before: Counter[str]) -> bool:
     return all(work.has_done(job, before[job] + 2) for job in JOBS)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("kinds", ["oao", "aoa"])
 def test_recipes_go_on_while_servers_are_killed(tmp_path: Path, kinds: str) -> None:
     """Ours alone: the last lesson does that."""

@@ -4,19 +4,9 @@ import ast
 from collections.abc import Mapping
 from pathlib import Path
 
-import pytest
-
 from consensus_lab.grading.exercise_text import Function
-from consensus_lab.grading.lessons import Lesson, lessons
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook, start
-
-
-def sample_of_lessons(*numbers: str) -> list[object]:
-    """All lessons as parameters of a test: those with these numbers for CI, the others for `make soak`."""
-    return [
-        pytest.param(lesson, id=lesson.name, marks=[] if lesson.name.startswith(numbers) else [pytest.mark.soak])
-        for lesson in lessons()
-    ]
 
 
 def started(lesson: Lesson, folder: Path) -> Workbook:

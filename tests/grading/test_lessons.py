@@ -15,7 +15,7 @@ from consensus_lab.grading.lessons import CHINESE, EQUIVALENT, FILES, SOLUTIONS,
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.replay import load_trace, replay
-from tests.grading.lessons import answer, sample_of_lessons, started
+from tests.grading.lessons import answer, started
 
 pytestmark = pytest.mark.long
 
@@ -102,7 +102,8 @@ def follow(result: Result) -> None:
 # -- answered ----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("lesson", sample_of_lessons("01", "12"))
+@pytest.mark.sample("01", "07")
+@LESSONS
 def test_a_deleted_rule_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
     answer(book)

@@ -7,7 +7,9 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
+from consensus_lab.grading.borrowed import borrowed
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, lessons
+from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import started
 
 QUICK = "01_two_phase_commit"
@@ -21,6 +23,12 @@ def invoke(*arguments: str) -> Result:
     return CliRunner().invoke(main, list(arguments))
 
 
+@pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
+def test_no_solution_calls_the_library_for_its_answer(lesson: Lesson):
+    assert list(borrowed(Workbook(lesson, lesson.folder / SOLUTIONS))) == []
+
+
+@pytest.mark.sample("00", "01", "08", "11")  # test_lessons.py grades the solutions of all lessons
 @pytest.mark.parametrize("lesson", LESSONS)
 def test_the_solutions_earn_all_points_without_calling_the_library(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)

@@ -49,6 +49,7 @@ def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutan
     assert story is None or len(story.trace) - len(searched.beginning.choices) == mutant.search.steps
 
 
+@pytest.mark.sample(every=3)
 @each(bounds())
 def test_the_reference_survives_the_same_search(protocol: str, mutant: Mutant):
     """Claims about every state are searched as far as the longest run that refutes a wrong answer there."""

@@ -31,10 +31,10 @@ def damaged(draw: st.DrawFn, seeds: list[bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("name", READERS)
-def test_damaged_bytes_are_refused_in_order(name: str) -> None:
+def test_damaged_bytes_are_refused_in_order(name: str, amount) -> None:
     reader = READERS[name]
 
-    @settings(max_examples=500)
+    @settings(max_examples=amount(100, soak=1_000))
     @given(damaged(reader.seeds))
     def read(data: bytes) -> None:
         reader.read(data)

@@ -24,6 +24,7 @@ def test_all_108_are_here() -> None:
     assert len(VIOLATED) == 82
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("name", PUBLISHED)
 def test_the_verdict_agrees_with_the_published_one(name: str) -> None:
     verdict = judge(history(name), model_of(name), steps=1_000_000)

@@ -24,14 +24,10 @@ HARMLESS_IN_STORMS = {
     "KeepsItsOwnClock": "a round that nobody else is in is followed at the next election",
 }
 """Equivalent to the reference as far as storms can see, and why; the bank's stories tell them apart."""
-SLOW = {"AnswersAsIfLooking"}
-OTHERS = [
-    pytest.param(mutant, marks=[pytest.mark.soak] if mutant.name in SLOW else [])
-    for mutant in bank("election")
-    if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()
-]
+OTHERS = [mutant for mutant in bank("election") if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()]
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("mutant", OTHERS, ids=lambda mutant: mutant.name)
 def test_a_storm_finds_it(mutant: Mutant):
     wrong, right = cast(**mutant.cast, peer=mutant.kind), cast(**mutant.cast)
