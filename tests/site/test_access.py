@@ -65,10 +65,10 @@ def anew(browser) -> Iterator[None]:
 
 
 @pytest.mark.parametrize(("width", "scheme"), visits())
-def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme):
+def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme)
     found = {}
-    for page in visits()[width, scheme]:
+    for page in visits()[width, scheme][:: amount(3, soak=1)]:  # CI looks at every third
         browser.get(address + page)
         body = browser.find_element(By.TAG_NAME, "body")
         assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme]

@@ -263,6 +263,7 @@ async def test_the_reason_is_shown_beside_a_maximized_pane(pane: str, shows: str
 # -- little room -------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("size", [(80, 24), (97, 24), (120, 40), (160, 50)])
 @pytest.mark.parametrize("players", [3, 6, 7, 9])
 @on_screen
