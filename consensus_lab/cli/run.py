@@ -28,6 +28,7 @@ from consensus_lab.sim.trace_files import portable
 
 PICKERS = ("flp",)
 PICKED = 200
+ONLY_SIMULATED = "--seed, --trace, --json, --picker, --steps and --coverage need a simulated run: leave out --on tcp"
 
 
 @click.command(
@@ -98,9 +99,7 @@ def command(
     resized = loaded if nodes is None else replace(loaded, cast=with_nodes(loaded.cast, nodes))
     if bus == "tcp":
         if trace_file or json_file or picker or coverage or seed is not None or steps is not None:
-            raise click.UsageError(
-                "--seed, --trace, --json, --picker, --steps and --coverage need a simulated run: leave out --on tcp"
-            )
+            raise click.UsageError(ONLY_SIMULATED)
         run_on_tcp(loaded, resized)
         return
     if trace_file:
