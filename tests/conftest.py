@@ -12,6 +12,7 @@ from typing import NoReturn
 import pytest
 
 from consensus_lab.sim.trace_files import Filing, filing
+from tests import kinds_of_tests
 
 # Run in the background the suite may have to ignore Ctrl-C, and what is ignored here its children would ignore, too.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -35,10 +36,8 @@ HOW_TO_INSTALL = {
 }
 
 
-pytest_plugins = ["tests.kinds_of_tests"]
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    pluginmanager.register(kinds_of_tests)
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
 
 
@@ -71,6 +70,8 @@ def check_golden(path: Path, text: str, *, record: bool) -> None:
 
 def needs(tool: str) -> str:
     """The path of a real program; without it the test skips, or fails where CONSENSUS_LAB_REQUIRE_ALL=1 is set."""
+    if kinds_of_tests.running_a_quick_test:
+        pytest.fail(f"this test needs {tool}, so mark it long: `make test` needs no program but Python", pytrace=False)
     path = shutil.which(tool)
     if path is None:
         missing(f"needs {tool}: {HOW_TO_INSTALL.get(tool, f'install {tool} and put it on PATH')}")

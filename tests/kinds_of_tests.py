@@ -25,6 +25,8 @@ QUICK = 1.0
 """Seconds of processor time above which a test is reported as too slow for `make test`."""
 SOAKED = {"first_seed", "amount"}
 
+running_a_quick_test = False
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--first-seed", type=int, default=1, help="where the tests with random seeds begin")
@@ -97,6 +99,12 @@ def play_a_sample(test: Any) -> None:
     """The number of examples that a property test names is for `make soak`. Other runs play a third, but at least 3."""
     whole = test._hypothesis_internal_use_settings
     test._hypothesis_internal_use_settings = settings(whole, max_examples=max(whole.max_examples // 3, 3))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    global running_a_quick_test
+    running_a_quick_test = not (item.get_closest_marker("long") or item.get_closest_marker("soak"))
 
 
 @pytest.hookimpl(wrapper=True)

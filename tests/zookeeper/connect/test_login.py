@@ -96,6 +96,7 @@ def test_the_shell_logs_in_with_the_jaas_file_of_zkcli(port: int, tmp_path: Path
     assert "the server refuses the user or the password" in refused.output
 
 
+@pytest.mark.long
 def test_the_shell_uses_tls_with_the_settings_of_zkcli(tmp_path: Path) -> None:
     store = make_store(tmp_path)
     stores = [f"ssl.keyStore.location={store}", f"ssl.trustStore.location={store}"]

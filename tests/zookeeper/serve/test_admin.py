@@ -185,6 +185,7 @@ def test_an_invalid_snapshot_is_not_restored(server: Running) -> None:
         assert client.call(OpCode.create, CreateRequest("/a", b"", OPEN, 0))[0].err == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("setting", ["forceHttps", "portUnification"])
 def test_the_admin_server_can_use_tls(tmp_path: Path, setting: str) -> None:
     """Its stores are those for the other servers of an ensemble."""

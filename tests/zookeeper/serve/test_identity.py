@@ -53,6 +53,7 @@ def who(client: Wire) -> list[tuple[str, str]]:
     return [(info.auth_scheme, info.user) for info in decode(WhoAmIResponse, body).client_info]
 
 
+@pytest.mark.long
 def test_a_client_on_tls_is_known_by_the_subject_of_its_certificate(tmp_path: Path, store: Path) -> None:
     with serving(tmp_path, *secure(store)) as server, SecureWire(server.server.secure_port, store) as client:
         client.connect()
@@ -62,6 +63,7 @@ def test_a_client_on_tls_is_known_by_the_subject_of_its_certificate(tmp_path: Pa
         assert "zk_unsuccessful_handshake\t0\n" in four_letters(server.port, "mntr")
 
 
+@pytest.mark.long
 def test_one_subject_may_be_super(tmp_path: Path, store: Path) -> None:
     line = r"X509AuthenticationProvider.superUser=CN=client one,O=Lab\\, Inc.,C=XX"  # \\ is one backslash in a zoo.cfg
     with serving(tmp_path, *secure(store), line) as server, SecureWire(server.server.secure_port, store) as client:
@@ -69,6 +71,7 @@ def test_one_subject_may_be_super(tmp_path: Path, store: Path) -> None:
         assert ("super", "") in who(client)
 
 
+@pytest.mark.long
 def test_a_client_without_a_certificate_is_turned_away_unless_it_may(tmp_path: Path, store: Path) -> None:
     with (
         serving(tmp_path / "need", *secure(store)) as server,
@@ -84,6 +87,7 @@ def test_a_client_without_a_certificate_is_turned_away_unless_it_may(tmp_path: P
         assert who(client) == [("ip", "127.0.0.1")]
 
 
+@pytest.mark.long
 def test_plain_data_on_the_secure_port_closes_the_connection(tmp_path: Path, store: Path) -> None:
     with serving(tmp_path, *secure(store)) as server, Wire(server.server.secure_port) as client:
         client.socket.sendall(b"\0\0\0\x2d" + bytes(45))

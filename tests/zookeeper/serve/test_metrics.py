@@ -32,6 +32,8 @@ from tests.zookeeper.serve.wire import OPEN, Closed, Wire, four_letters
 LINES = ("tickTime=200", "preAllocSize=64")
 DURATIONS = ("_time", "_ms", "time", "latency", "prep_processor_queue_size")
 """Of what is measured in ms, and may well take none; of a queue that there is not here."""
+BY_CHANCE = {"zk_sessionless_connections_expired"}
+"""Apache ends a silent client's connection from two threads, and counts it here if the one for connections is first."""
 
 
 def told(port: int) -> dict[str, float]:
@@ -113,11 +115,12 @@ def test_every_name_of_apache_is_there(both: tuple[dict[str, float], dict[str, f
     assert not theirs.keys() - ours.keys() - per_namespace
 
 
+@pytest.mark.long
 def test_the_same_metrics_change_as_in_apaches_server(both: tuple[dict[str, float], dict[str, float]]) -> None:
     theirs, ours = both
     moved = {name for name in theirs.keys() & ours.keys() if theirs[name] and not is_duration(name)}
     assert len(moved) > 60
-    assert not {name for name in moved if not ours[name]}
+    assert not {name for name in moved - BY_CHANCE if not ours[name]}
 
 
 def is_duration(name: str) -> bool:
@@ -126,6 +129,7 @@ def is_duration(name: str) -> bool:
     return kind not in ("cnt", "") and measured.endswith(DURATIONS)
 
 
+@pytest.mark.long
 def test_equal_requests_give_equal_counts(both: tuple[dict[str, float], dict[str, float]]) -> None:
     theirs, ours = both
     exact = {

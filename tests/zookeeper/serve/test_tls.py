@@ -103,6 +103,7 @@ def test_a_version_of_tls_without_a_cipher_suite_is_off(tmp_path: Path) -> None:
         context_of(tmp_path, key, f"ssl.ciphersuites={old}", "ssl.enabledProtocols=TLSv1.3")
 
 
+@pytest.mark.long
 def test_a_store_that_is_replaced_is_used_from_the_next_client_on(tmp_path: Path) -> None:
     first, second = (tmp_path / name for name in ("first", "second"))
     for folder in (first, second):
