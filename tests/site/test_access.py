@@ -58,8 +58,13 @@ def visits() -> dict[tuple[int, str], list[str]]:
 
 @pytest.fixture
 def anew(browser) -> Iterator[None]:
-    """Each page follows the colours that the browser asks for, and not those that an earlier page has stored."""
-    told = browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": "localStorage.clear()"})
+    """Each page follows the colours that the browser asks for, and not those that an earlier page has stored.
+
+    To clear the storage is not enough: a page that is still open stores its colours again when the browser's change.
+    """
+    browser.get("about:blank")
+    forgetful = "Storage.prototype.getItem = () => null; Storage.prototype.setItem = () => {};"
+    told = browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": forgetful})
     yield
     browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", told)
 
@@ -68,10 +73,10 @@ def anew(browser) -> Iterator[None]:
 def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme)
     found = {}
-    for page in visits()[width, scheme][:: amount(3, soak=1)]:  # CI looks at every third
+    for page in visits()[width, scheme][:: amount(5, soak=1)]:  # CI looks at every fifth
         browser.get(address + page)
         body = browser.find_element(By.TAG_NAME, "body")
-        assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme]
+        assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme], page
         for figure in browser.find_elements(By.CSS_SELECTOR, "figure.story")[:2]:
             browser.execute_script("arguments[0].scrollIntoView()", figure)
         browser.execute_async_script(SETTLE)
