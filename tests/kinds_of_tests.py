@@ -8,6 +8,7 @@ runs. Both commands always play the same seeds, so the same code gets the same r
 and all cases of the tests marked `sample`, of which the other commands run a fixed few.
 """
 
+import gc
 import shlex
 import time
 from collections import Counter
@@ -77,6 +78,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if not config.getoption("--soak"):
         for test in {item.function for item in items if hasattr(item.function, "hypothesis")}:
             play_a_sample(test)
+
+
+def pytest_collection_finish() -> None:
+    """The garbage collector need not walk over thousands of collected tests again and again while they run."""
+    gc.set_threshold(10_000)
 
 
 def is_soaked(item: pytest.Item) -> bool:

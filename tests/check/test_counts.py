@@ -25,6 +25,7 @@ def counts_of(progress: Progress) -> tuple[int, int, int]:
     return progress.distinct, progress.generated, progress.depth
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [
@@ -40,6 +41,7 @@ def test_two_phase_of_the_tla_examples(managers: int, counts: tuple[int, int, in
     assert counts_of(explore(two_phase.cast(managers), network="set", engine=engine).always().progress) == counts
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("values", "ballots", "counts"),
     [

@@ -14,6 +14,7 @@ from tests.check.toys import fine, views
 pytestmark = pytest.mark.long
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [

@@ -50,6 +50,7 @@ def test_two_phase_commit_blocks_when_its_coordinator_crashes() -> None:
     assert "1 crash, and no node restarts; a timer fires only when nothing else can happen" in str(verdict)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.long
 @pytest.mark.parametrize("crashes", [1, 2])
 @pytest.mark.parametrize("variant", ["skeen", "course", "termination"])

@@ -51,6 +51,7 @@ def test_walks_come_to_nothing_that_a_search_leaves_out(cast: Cast, bound: dict[
     assert views(exploration.walking(walks=200)) <= views(exploration)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("name", SMALL)
 def test_depth_first_finds_the_states_that_are_found_level_by_level(name: str) -> None:
     level, deep = both_ways(name)

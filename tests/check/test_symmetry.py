@@ -28,6 +28,7 @@ from tests.check.toys import fine
 pytestmark = pytest.mark.long
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [(3, (80, 318, 11)), (4, (166, 869, 14)), (5, (314, 2_048, 17)), (6, (553, 4_328, 20)), (7, (920, 8_410, 23))],

@@ -8,6 +8,7 @@ from tests.check.models.zab_spec_properties import Counts, search
 from tests.check.models.zab_spec_state import History, Received, State, last_zxid
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("servers", "bounds", "counts"),

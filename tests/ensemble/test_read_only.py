@@ -41,6 +41,7 @@ def cut_off(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Ensemble
         yield servers
 
 
+@pytest.mark.sample(every=2)
 def test_reads_go_on_and_writes_wait_for_a_quorum(cut_off: Ensemble) -> None:
     assert four_letters(cut_off.clients[1], "isro") == "ro"
     for word in ("srvr", "stat"):
@@ -58,6 +59,7 @@ def test_reads_go_on_and_writes_wait_for_a_quorum(cut_off: Ensemble) -> None:
         reader.retry(reader.create, "/new")
 
 
+@pytest.mark.sample(every=2)
 def test_a_client_that_wants_to_write_is_not_taken(cut_off: Ensemble) -> None:
     strict = KazooClient(f"127.0.0.1:{cut_off.clients[1]}")
     with pytest.raises(KazooTimeoutError):

@@ -36,6 +36,7 @@ def own(wire: Wire, path: str) -> None:
     assert header.err == 0
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_session_moves_with_its_ephemeral_nodes_and_its_watches(tmp_path: Path, kinds: str) -> None:
     need(kinds)
@@ -67,6 +68,7 @@ def move(servers: Ensemble, sid: int, other: KazooClient) -> None:
         wire.call(OpCode.close_session)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_new_leader_ends_the_sessions_of_clients_that_are_gone(tmp_path: Path, kinds: str) -> None:
     need(kinds)

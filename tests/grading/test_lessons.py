@@ -119,10 +119,16 @@ def invoke(*arguments: str) -> Invoked:
 # -- wrong answers -----------------------------------------------------------------------------------------------------
 
 
+COSTLY = ("04", "06", "12", "13", "14", "16")
+"""Of these lessons CI tries the wrong answers to the second exercise, and `make soak` tries all."""
+
+
 @LESSONS
-def test_its_authors_check_finds_nothing_wrong(lesson: Lesson):
-    """Each wrong answer is refuted, or listed in equivalent.md with the reason."""
-    report = check_lesson(lesson, workers=2)
+def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount):
+    """The solution passes. Each wrong answer is refuted, or listed in equivalent.md with the reason."""
+    names = [exercise.name for exercise in lesson.exercises]
+    only = names[1] if lesson.name.startswith(COSTLY) and amount(1, soak=len(names)) == 1 else ""
+    report = check_lesson(lesson, only=only, workers=2)
     assert report.problems == []
     assert [f"{answer.exercise} accepts this: {answer.what}" for answer in report.accepted] == []
-    assert report.refuted.keys() == {exercise.name for exercise in lesson.exercises}
+    assert report.refuted.keys() == ({only} if only else set(names))

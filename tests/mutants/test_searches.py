@@ -40,6 +40,7 @@ def test_every_wrong_answer_that_a_lesson_uses_has_a_search():
     }
 
 
+@pytest.mark.sample(every=4)
 @each(SEARCHED)
 def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutant: Mutant):
     searched = exploration(protocol, mutant)

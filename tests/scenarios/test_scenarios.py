@@ -49,6 +49,7 @@ def test_every_shipped_scenario_has_a_summary(performance: Performance):
     assert all(sentence.strip() for sentences in performance.captions.values() for sentence in sentences)
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.long
 def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: Performance, tmp_path: Path):
     file = tmp_path / "story.trace"
@@ -59,6 +60,7 @@ def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: 
     assert replayed.trace.text(record.header, record.captions) == performance.text()
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.long
 def test_a_performance_is_the_same_each_time(performance: Performance):
     assert load_scenario(performance.scenario.name).perform().text() == performance.text()

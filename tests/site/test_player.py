@@ -259,6 +259,7 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
     assert player.text(".tp-alarm") == "✗ Step 3: AC1 (all decisions are the same): refuted, p1 decided Commit(T1)"
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("width", [1280, 800, 390])
 def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, width):
     look(page, width=width)
@@ -270,9 +271,9 @@ def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, wid
     assert page.execute_script("return document.scrollingElement.scrollWidth") <= width
 
 
-def test_a_table_is_seen_whole_where_there_is_room(browser, address, site):
+def test_a_table_is_seen_whole_where_there_is_room(browser, address, site, amount):
     look(browser, width=1280)
-    for page in sorted(site.glob("*.html")):
+    for page in sorted(site.glob("*.html"))[:: amount(2, soak=1)]:
         browser.get(address + page.name)
         cut = """return [...document.querySelectorAll(".md-typeset__scrollwrap")]
                  .filter((frame) => frame.scrollWidth > frame.clientWidth + 1).map((frame) => frame.textContent)"""

@@ -20,6 +20,7 @@ VARIANTS = [("paxos", {"foresight": True}), ("copies", {"prefer": "availability"
 """With rules that the usual casts do not have."""
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.long
 @pytest.mark.parametrize("name", LADDER)
 def test_the_reference_survives(name: str) -> None:

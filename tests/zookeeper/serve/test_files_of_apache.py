@@ -141,6 +141,7 @@ def test_the_tree_of_one_server_is_served_by_the_other(
         assert everything(client) == after
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("lines", [(), (GZ,), (SNAPPY,)], ids=["", "gz", "snappy"])
 def test_a_snapshot_alone_is_read_by_apache_and_the_one_it_writes_by_us(tmp_path: Path, lines: tuple[str, ...]) -> None:
     with serving(tmp_path, *lines) as ours, Wire(ours.port) as client:

@@ -15,6 +15,7 @@ from consensus_lab.zookeeper.simulation.messages import Event
 pytestmark = pytest.mark.long
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("recipe", "clients", "events"),
     [

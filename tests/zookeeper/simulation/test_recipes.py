@@ -45,6 +45,7 @@ TOGETHER = (
 """Those in which one client may wait for another: if the session of that one ends, it waits for ever."""
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("recipe", ALONE + TOGETHER)
 def test_all_schedules(recipe: Any) -> None:
     played = cast(recipe=recipe, expiries=int(recipe in ALONE), bare=True)
