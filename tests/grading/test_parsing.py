@@ -14,7 +14,7 @@ def test_threads_parse_while_the_garbage_collector_lets_others_run():
     def at_depth(depth: int) -> int:
         return at_depth(depth - 1) if depth else len(parse(text).body)
 
-    usual = gc.get_threshold()
+    threshold = gc.get_threshold()
     gc.set_threshold(700)
     gc.callbacks.append(lambda phase, info: sum(range(5000)))
     sys.setswitchinterval(1e-6)
@@ -24,4 +24,4 @@ def test_threads_parse_while_the_garbage_collector_lets_others_run():
     finally:
         sys.setswitchinterval(usual)
         gc.callbacks.pop()
-        gc.set_threshold(*usual)
+        gc.set_threshold(*threshold)
