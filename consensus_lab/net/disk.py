@@ -8,15 +8,18 @@ Any other error is passed on: after a failed sync, a second one could report suc
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
+import sys
+
+if sys.platform != "win32":
+    import fcntl
 
 UNKNOWN_REQUEST = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL)
 
 
 def fsync(descriptor: int, *, data_only: bool = False) -> None:
     """Wait until a file or folder is on the disk. `data_only`: its times may follow later. Raises OSError."""
-    if hasattr(fcntl, "F_FULLFSYNC"):
+    if sys.platform != "win32" and hasattr(fcntl, "F_FULLFSYNC"):
         try:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
             return

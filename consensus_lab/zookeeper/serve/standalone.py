@@ -23,9 +23,7 @@ from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.configuration.value_kinds import NO_METRICS, PROMETHEUS
 from consensus_lab.zookeeper.serve.errors import BrokenError, DataDirError, KerberosError, MissingError, ServeError
 from consensus_lab.zookeeper.serve.monitoring import four_letter
-from consensus_lab.zookeeper.serve.monitoring.admin import AdminServer
 from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
-from consensus_lab.zookeeper.serve.monitoring.http import HttpServer
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.monitoring.observation import Observation
 from consensus_lab.zookeeper.serve.monitoring.pauses import PauseMonitor
@@ -233,6 +231,8 @@ class Standalone(Statistics):
         if self.settings.admin:
             await self._start_admin_server(self.settings)
         if self.settings.metrics_class == PROMETHEUS:
+            from consensus_lab.zookeeper.serve.monitoring.http import HttpServer
+
             try:
                 from consensus_lab.zookeeper.serve.monitoring.prometheus import MetricsPage
             except ImportError as error:
@@ -247,6 +247,9 @@ class Standalone(Statistics):
             LOG.info("metrics: available from the word mntr and the admin server")
 
     async def _start_admin_server(self, settings: Settings) -> None:
+        from consensus_lab.zookeeper.serve.monitoring.admin import AdminServer  # without it a server starts sooner
+        from consensus_lab.zookeeper.serve.monitoring.http import HttpServer
+
         admin = HttpServer("admin.serverPort", AdminServer(self).handle, longest_body=LARGEST_RESTORE)
         self._endings.push_async_callback(admin.stop)
         https = settings.admin_https or settings.admin_port_unification

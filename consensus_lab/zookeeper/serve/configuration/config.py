@@ -12,15 +12,15 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import Property, flags, read_properties
 from consensus_lab.zookeeper.serve.configuration.settings import DEFAULTS, KINDS, READ_FROM_ZOO_CFG, Settings
 from consensus_lab.zookeeper.serve.configuration.value_kinds import DEFAULT, FLAG, PORT_OR_NONE, Kind, choice, number
-from consensus_lab.zookeeper.serve.ensemble.config import Ensemble, read_ensemble
-from consensus_lab.zookeeper.serve.ensemble.config_files import read_proposed
-from consensus_lab.zookeeper.serve.ensemble.server_lines import with_dynamic, with_own_client_address
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.ensemble.config import Ensemble
 
 QUORUM_KEYS: dict[str, Kind | None] = {
     "initLimit": number(1),
@@ -90,6 +90,11 @@ class Config:
 
 def read_config(path: Path, jvmflags: str = "") -> Config:
     """Read the configuration in this file. Raises BadInput with file, line and allowed values if one is invalid."""
+    # A server for tests has no file, and is ready sooner without the modules of an ensemble.
+    from consensus_lab.zookeeper.serve.ensemble.config import read_ensemble
+    from consensus_lab.zookeeper.serve.ensemble.config_files import read_proposed
+    from consensus_lab.zookeeper.serve.ensemble.server_lines import with_dynamic, with_own_client_address
+
     given = read_properties(path)
     config = understand(given, flags(jvmflags))
     if config.settings.data_dir is None:

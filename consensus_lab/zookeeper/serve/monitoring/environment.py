@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import getpass
 import os
-import platform
-import resource
 import socket
 import sys
-import tempfile
 
 from consensus_lab import __version__
 
@@ -23,6 +19,9 @@ MIB = 1024 * 1024
 
 def environment() -> list[tuple[str, str]]:
     """The keys and values, in Apache's order (Environment.java)."""
+    import platform  # few clients ask, so a server starts without these modules
+    import tempfile
+
     return [
         ("zookeeper.version", VERSION),
         ("host.name", socket.getfqdn()),
@@ -44,15 +43,49 @@ def environment() -> list[tuple[str, str]]:
 
 
 def user_name() -> str:
+    import getpass
+
     try:
         return getpass.getuser()
-    except (KeyError, OSError):  # the user id has no name, as in many containers
-        return str(os.getuid())
+    except (KeyError, OSError, ImportError):  # the user id has no name, as in many containers
+        return str(os.getuid()) if hasattr(os, "getuid") else "<NA>"
 
 
 def memory() -> list[tuple[str, str]]:
     """The free and the total memory of the machine, and the peak of this process."""
-    free = os.sysconf("SC_AVPHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // MIB
-    most = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // MIB
-    taken = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
+    free, most, taken = (size // MIB for size in (pages("SC_AVPHYS_PAGES"), pages("SC_PHYS_PAGES"), peak()))
     return [("os.memory.free", f"{free}MB"), ("os.memory.max", f"{most}MB"), ("os.memory.total", f"{taken}MB")]
+
+
+def pages(name: str) -> int:
+    """The bytes in these pages of the machine, or 0 if it does not tell: macOS keeps the free ones to itself."""
+    try:
+        return os.sysconf(name) * os.sysconf("SC_PAGE_SIZE")
+    except (AttributeError, ValueError, OSError):
+        return 0
+
+
+def peak() -> int:
+    """The most memory that this process has used, in bytes; 0 on Windows."""
+    if sys.platform == "win32":
+        return 0
+    import resource
+
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+
+
+def open_files() -> int:
+    """The number of files that this process has open; 0 except on Linux."""
+    try:
+        return len(os.listdir("/proc/self/fd"))
+    except OSError:
+        return 0
+
+
+def most_open_files() -> int:
+    """The number of files that this process may have open; 0 on Windows."""
+    if sys.platform == "win32":
+        return 0
+    import resource
+
+    return resource.getrlimit(resource.RLIMIT_NOFILE)[0]

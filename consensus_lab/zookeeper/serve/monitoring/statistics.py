@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import os
-import resource
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
@@ -25,6 +23,7 @@ from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import digest_within
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
+from consensus_lab.zookeeper.serve.monitoring.environment import most_open_files, open_files
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.handshakes import Handshakes, tell_refusal
 from consensus_lab.zookeeper.serve.service import now
@@ -241,8 +240,8 @@ class Statistics:
             "approximate_data_size": lambda: self.tree.data_size,
             "global_sessions": lambda: len(self.database.sessions),
             "local_sessions": lambda: sum(each.local for each in self.service.core.sessions.sessions.values()),
-            "open_file_descriptor_count": lambda: len(os.listdir("/proc/self/fd")) if os.path.isdir("/proc") else 0,
-            "max_file_descriptor_count": lambda: resource.getrlimit(resource.RLIMIT_NOFILE)[0],
+            "open_file_descriptor_count": open_files,
+            "max_file_descriptor_count": most_open_files,
             "connection_drop_probability": lambda: self.service.connection_throttle.drop,
             "last_client_response_size": lambda: self.response_size("last"),
             "max_client_response_size": lambda: self.response_size("max"),
