@@ -9,14 +9,22 @@ A request is sent when the method is called. `await` returns the answer. So seve
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from contextlib import suppress
 from typing import Any, Literal, Protocol, overload
 
 from consensus_lab.kernel.bad_input import cited
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.client.administration import Administration
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn, Host
-from consensus_lab.zookeeper.client.errors import ConnectionLoss, NodeExistsError, NoNodeError, NotEmptyError
+from consensus_lab.zookeeper.client.errors import (
+    ConnectionLoss,
+    InvalidACLError,
+    NoAuthError,
+    NodeExistsError,
+    NoNodeError,
+    NotEmptyError,
+    NotReadOnlyCallError,
+    QuotaExceededError,
+)
 from consensus_lab.zookeeper.client.packet import Read
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import STANDS_FOR, KazooState, KeeperState, WatchedEvent, ZnodeStat
@@ -135,14 +143,23 @@ class ZooKeeper(Administration):
             try:
                 return await self.create_node(path, value, acl, mode, include_data)
             except NoNodeError:
-                await self.ensure_path(next(ancestors(path)), acl)
+                await self.ensure_path(next(ancestors(path), ROOT), acl)
 
     async def ensure_path(self, path: str, acl: Sequence[ACL] | None = None) -> str:
-        """Create a node and its parents, unless they exist. Returns its path."""
-        for each in (*reversed(list(ancestors(path))), path):
-            if each != ROOT:
-                with suppress(NodeExistsError):
-                    await self.create(each, acl=acl)
+        """Create a node and its parents, unless they exist. Returns its path.
+
+        It begins at the node and goes up only as far as nodes are missing, so it needs no right further up. A server
+        checks the right to create before it looks for the node: after a refusal, the node may exist all the same.
+        """
+        if self._real(path) == ROOT:
+            return path
+        try:
+            await self.create(path, acl=acl, makepath=path != ROOT)  # a missing chroot is made, but nothing above it
+        except NodeExistsError:
+            pass
+        except (NoAuthError, InvalidACLError, NotReadOnlyCallError, QuotaExceededError):
+            if not await self.exists(path):
+                raise
         return path
 
     def exists(self, path: str, watch: Watching | None = None) -> Awaitable[ZnodeStat | None]:
