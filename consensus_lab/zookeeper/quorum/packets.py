@@ -11,7 +11,6 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import lru_cache
 from itertools import islice
 from typing import Any
 
@@ -21,11 +20,13 @@ from consensus_lab.protocols.zab.messages import Txn, Zxid
 from consensus_lab.protocols.zab.reconfiguration import configuration
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.identities import decoded_ids, encoded_ids, end_of_ids
 from consensus_lab.zookeeper.quorum.membership import read_text
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
 from consensus_lab.zookeeper.quorum.reconfig import RECONFIG, configuration_of
 from consensus_lab.zookeeper.quorum.txn_check import TYPE, check_txn
+from consensus_lab.zookeeper.wire.framing import Gathering
 from consensus_lab.zookeeper.wire.jute import NULL, JuteError
 
 PROTOCOL = 0x10000
@@ -43,9 +44,6 @@ _request = struct.Struct(">qii")  # session, cxid, type
 _touched = struct.Struct(">qi")  # session, timeout
 _validity = struct.Struct(">q?")
 _leader = struct.Struct(">q")
-
-MOST_IDS = 1000
-"""The maximum number of authenticated identities in a request, far more than real clients have."""
 
 
 # -- messages to bytes -------------------------------------------------------------------------------------------------
@@ -100,13 +98,6 @@ def _requests(requests: tuple[m.REQUEST, ...]) -> bytes:
     return b"".join(parts)
 
 
-@lru_cache(maxsize=1024)
-def encoded_ids(authinfo: tuple[tuple[str, str], ...]) -> bytes:
-    """Return a client's authenticated identities as bytes. Cached, because the same few lists occur again and again."""
-    texts = [text.encode() for identity in authinfo for text in identity]
-    return b"".join([_int.pack(len(authinfo)), *(_int.pack(len(text)) + text for text in texts)])
-
-
 WRITERS: dict[type, Callable[[Any], bytes]] = {
     m.FOLLOWERINFO: lambda w: packet(FOLLOWERINFO, long_of(w.zxid), _info.pack(w.sid, PROTOCOL, w.config_version)),
     m.OBSERVERINFO: lambda w: packet(OBSERVERINFO, long_of(w.zxid), _info.pack(w.sid, PROTOCOL, w.config_version)),
@@ -154,19 +145,26 @@ class PacketReader:
     """
 
     def __init__(self, longest: int) -> None:
-        self.rest = b""
+        self._rest = Gathering()
+        self._needed = 0  # the offset that the data must reach before its last packet can be whole
         self.in_snapshot = False
         self._longest = longest  # the maximum size of a packet's data, in bytes
         self._last_ids = NULL
 
+    @property
+    def rest(self) -> bytes:
+        """The bytes behind the last complete packet."""
+        return bytes(self._rest.kept)
+
     def go_on(self, rest: bytes) -> None:
         """Continue with packets after the tree. `rest` holds the first bytes behind it."""
-        self.rest, self.in_snapshot = rest, False
+        self._rest, self.in_snapshot = Gathering(), False
+        self._rest.keep(rest, 0)
 
     def feed(self, data: bytes) -> Iterator[Any]:
         """Yield every complete message. For invalid data, raise PeerError after the messages before it."""
-        data, self.rest = self.rest + data if self.rest else data, b""
-        at = 0
+        data = self._rest.add(data)
+        at = self._needed = 0
         try:
             while not self.in_snapshot and len(data) - at >= _bare.size:
                 type, zxid, length = _head.unpack_from(data, at)
@@ -192,7 +190,7 @@ class PacketReader:
                     self.in_snapshot = type == SNAP
                     yield from words_of(type, zxid, body)
         finally:
-            self.rest = data[at:]
+            self._rest.keep(data[at:], self._needed - at)
 
     def _batch(self, data: bytes, at: int, type: int, zxid: int) -> tuple[list[Any], int]:
         """Parse consecutive packets of one type. Return their contents, and the offset behind them.
@@ -238,31 +236,16 @@ class PacketReader:
         Most packets have the same ids as the one before. Raises PeerError.
         """
         if not -1 <= length <= self._longest:
-            raise PeerError(f"it announces a packet of {length} bytes; {self._longest} are allowed")
+            raise PeerError(f"it announces a packet of {length} bytes; {self._longest} are allowed (see jute.maxbuffer)")
         end = at + _head.size + length if length > 0 else at + _head.size
         if data.startswith(self._last_ids, end):
             return end, self._last_ids, end + len(self._last_ids)
-        if len(data) < end + _int.size:
+        stop = end_of_ids(data, end, self._longest)
+        if stop > len(data):
+            self._needed = stop
             return end, b"", 0
-        ids, stop = (NULL, end + len(NULL)) if data.startswith(NULL, end) else self._ids(data, end)
-        if stop:
-            self._last_ids = ids
-        return end, ids, stop
-
-    def _ids(self, data: bytes, at: int) -> tuple[bytes, int]:
-        """Return a list of ids and the offset of its end, or offset 0 if the list is incomplete. Raises PeerError."""
-        start, (count,) = at, _int.unpack_from(data, at)
-        if not 0 <= count <= MOST_IDS:
-            raise PeerError(f"it announces {count} identities; {MOST_IDS} are allowed")
-        at += _int.size
-        for _ in range(2 * count):
-            if len(data) < at + _int.size:
-                return b"", 0
-            (length,) = _int.unpack_from(data, at)
-            if not 0 <= length <= self._longest:
-                raise PeerError(f"it announces an identity of {length} bytes")
-            at += _int.size + length
-        return (data[start:at], at) if at <= len(data) else (b"", 0)
+        self._last_ids = data[end:stop]
+        return end, self._last_ids, stop
 
 
 def count_numbers(data: bytes, at: int, type: int, zxid: int) -> int:
@@ -302,17 +285,6 @@ def _read_request(zxid: int, data: bytes, at: int, end: int, ids: bytes) -> m.RE
         raise PeerError(f"it sends a request of {end - at} bytes")
     session, cxid, type = _request.unpack_from(data, at)
     return m.REQUEST(session, cxid, type, data[at + _request.size : end], decoded_ids(ids))
-
-
-@lru_cache(maxsize=1024)
-def decoded_ids(data: bytes) -> tuple[tuple[str, str], ...]:
-    """Parse a complete list of ids."""
-    texts, at = [], _int.size
-    while at < len(data):
-        (length,) = _int.unpack_from(data, at)
-        texts.append(data[at + 4 : at + 4 + length].decode("utf-8", "replace"))
-        at += _int.size + length
-    return tuple(zip(texts[::2], texts[1::2], strict=True))
 
 
 PARTS: dict[int, Callable[[int, bytes, int, int, bytes], Any]] = {

@@ -22,21 +22,55 @@ def framed(payload: bytes) -> bytes:
     return LENGTH.pack(len(payload)) + payload
 
 
+class Gathering:
+    """The beginning of a message whose end has not arrived yet.
+
+    A socket delivers 60 MB in hundreds of pieces. A reader that joined each piece to all before it, only to find that
+    more must come, would copy gigabytes. So the reader says how many bytes it needs, and gets none until they are here.
+    """
+
+    __slots__ = ("_wanted", "kept")
+
+    def __init__(self) -> None:
+        self.kept = bytearray()
+        self._wanted = 0
+
+    def add(self, data: bytes) -> bytes:
+        """Return the kept bytes with these behind them. While they are too few, keep them all and return nothing."""
+        if not self.kept:
+            return data
+        self.kept += data
+        if len(self.kept) < self._wanted:
+            return b""
+        whole, self.kept = bytes(self.kept), bytearray()
+        return whole
+
+    def keep(self, rest: bytes, wanted: int) -> None:
+        """Keep the unread end of what `add` has returned, until it has grown to `wanted` bytes."""
+        if rest:
+            self.kept, self._wanted = bytearray(rest), wanted
+
+    def keep_frames(self, rest: bytes, longest: int) -> None:
+        """The same for frames: until the first one is whole. Nothing waits for a frame that is longer than allowed."""
+        length = LENGTH.unpack_from(rest)[0] if len(rest) >= LENGTH.size else 0
+        self.keep(rest, LENGTH.size + length if length <= longest else 0)
+
+
 class Frames:
     """Splits a stream into payloads. A frame's length is checked as soon as its four bytes are there."""
 
     def __init__(self, longest: int = MAX_BUFFER) -> None:
         self._longest = longest
-        self._rest = b""
+        self._rest = Gathering()
 
     @property
     def rest(self) -> bytes:
         """The bytes after the last complete frame."""
-        return self._rest
+        return bytes(self._rest.kept)
 
     def feed(self, data: bytes) -> Iterator[bytes]:
         """Yield every payload that is now complete. Raises FrameError, after the complete payloads before it."""
-        data = self._rest + data if self._rest else data
+        data = self._rest.add(data)
         at = 0
         try:
             while len(data) - at >= LENGTH.size:
@@ -49,4 +83,4 @@ class Frames:
                 yield data[at + LENGTH.size : end]
                 at = end
         finally:
-            self._rest = data[at:]
+            self._rest.keep_frames(data[at:], self._longest)
