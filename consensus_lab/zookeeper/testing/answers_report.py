@@ -1,0 +1,171 @@
+"""What `lose_each_answer` found, as a value and in words."""
+
+from __future__ import annotations
+
+import subprocess
+import traceback
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from traceback import FrameSummary
+
+from consensus_lab.kernel.harmless import harmless
+from consensus_lab.language.sentences import counted, tr
+from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
+from consensus_lab.zookeeper.testing.user_run import innermost
+
+BEFORE, AFTER = 3, 8
+"""How many lines of a run's log are shown before the lost answer, and after it."""
+MOST_LISTED = 12
+"""The longest list of requests, and the most lines of a program's output."""
+CONNECTION_LOSS = ("ConnectionLoss", "ConnectionLossException")
+"""The names of the error in kazoo and our client; in Java and some others."""
+
+
+@dataclass
+class Case:
+    """A run in which the answer to request `number` was lost. The requests are numbered from 1."""
+
+    number: int
+    request: Exchange
+    error: BaseException | None
+    hung: bool
+    allowed: bool  # the error is one that the user allows
+    frames: list[FrameSummary] = field(repr=False)
+    log: list[Exchange | Return] = field(repr=False)
+
+    @property
+    def failed(self) -> bool:
+        return self.hung or (self.error is not None and not self.allowed)
+
+    @property
+    def unhandled(self) -> bool:
+        """Whether ConnectionLoss reached the test. Then nobody has seen a wrong result."""
+        error = self.error and innermost(self.error)
+        while error is not None and type(error).__name__ not in CONNECTION_LOSS:
+            error = error.__cause__
+        return error is not None
+
+    def outcome(self) -> str:
+        if self.error is None:
+            return tr("hangs")
+        error = innermost(self.error)
+        return tr("wrong result") if isinstance(error, AssertionError) else type(error).__name__
+
+
+@dataclass
+class Tried:
+    """The `requests` of the run without a fault, and the `cases` in which the answer to one of them was lost."""
+
+    requests: list[Exchange]
+    cases: list[Case] = field(default_factory=list)
+    missed: list[int] = field(default_factory=list)  # the numbers of requests that did not come again
+
+    @property
+    def failures(self) -> list[Case]:
+        return [case for case in self.cases if case.failed]
+
+    def __str__(self) -> str:
+        lines = [
+            tr(
+                "Requests: {requests}. Tried: {tried}. Failed: {failed}.",
+                requests=len(self.requests),
+                tried=len(self.cases),
+                failed=len(self.failures),
+            )
+        ]
+        lines += _listed([f"{case.number:>4}  {case.request}: {case.outcome()}" for case in self.failures])
+        if allowed := [case.number for case in self.cases if case.allowed]:
+            lines.append(tr("Ended early with an allowed error: {numbers}.", numbers=", ".join(map(str, allowed))))
+        if self.missed:
+            lines.append(tr("Not tried, because later runs did not make these requests:"))
+            lines += _listed([f"{number:>4}  {self.requests[number - 1]}" for number in self.missed])
+        return harmless("\n".join(lines))
+
+
+class LostAnswerError(AssertionError):
+    """A test failed after a lost answer, or could not be tried. `tried` has the details."""
+
+    def __init__(self, message: str, tried: Tried | None = None) -> None:
+        super().__init__(harmless(message))
+        self.tried = tried or Tried([])
+
+
+class NotTriedWarning(UserWarning):
+    """No run failed, but the answers to some requests were never lost."""
+
+
+def worst(tried: Tried) -> Case:
+    """The failure to show in full: a wrong result or a hang says more than a ConnectionLoss that nobody caught."""
+    return min(tried.failures, key=lambda case: (case.unhandled, case.number))
+
+
+def report(tried: Tried, time_limit: float, left_out: int) -> str:
+    """One failure in full, and all in a line each. `left_out` requests were not tried because a run hung."""
+    case = worst(tried)
+    title = "the test hangs after request {number}" if case.hung else "the test fails after request {number}"
+    lines = [tr(title, number=case.number), "", tr("The server answered this request, but the answer was lost:")]
+    lines += [f"    {case.request}", *places([case.request.where] if case.request.where else [])]
+    lines += ["", tr("The requests around it, with their answers:"), *_around(case), ""]
+    if case.error is None:
+        lines += [tr("After {seconds:g} s (time_limit), the test still waited:", seconds=time_limit)]
+        lines += places(case.frames)
+    else:
+        lines += [tr("Then the test failed:"), *places(case.frames), *_error_lines(innermost(case.error))]
+    lines += ["", str(tried)]
+    if left_out:
+        lines.append(tr("Not tried, because the run that hangs could disturb them: {count} more.", count=left_out))
+    lines.append("")
+    if any(failure.unhandled for failure in tried.failures):
+        lines += [
+            tr("ConnectionLoss reached the test: the program did not handle it. That is not yet a wrong result."),
+            tr("If the program's caller is meant to handle it, pass allow=ConnectionLoss."),
+            tr("If the request is the test's own, put it under `with zookeeper.undisturbed():`."),
+        ]
+    lines.append(tr("To run this case alone: lose_each_answer(..., only={number})", number=case.number))
+    return "\n".join(lines)
+
+
+def places(frames: list[FrameSummary]) -> list[str]:
+    """``test_visits.py:9: counter += 1`` for each frame."""
+    return [
+        f"    {_near(frame.filename)}:{frame.lineno}: {frame.line or frame.name}" for frame in frames[-MOST_LISTED:]
+    ]
+
+
+def _near(file: str) -> str:
+    with suppress(ValueError, OSError):
+        return str(Path(file).relative_to(Path.cwd()))
+    return file
+
+
+def _around(case: Case) -> list[str]:
+    """Other clients can be busy meanwhile, so the repeat is shown also if it comes much later."""
+    at = case.log.index(case.request)
+    later = (n for n, entry in enumerate(case.log) if n > at and isinstance(entry, Exchange))
+    repeat = next((n for n in later if case.log[n].repeats(case.request)), at)  # type: ignore[union-attr]
+    shown = {*range(at - BEFORE, at + AFTER + 1), repeat}
+    lines = []
+    for place, entry in enumerate(case.log):
+        if place in shown:
+            mark = "LOST" if place == at else "AGAIN" if place == repeat else ""
+            told = f"{entry} -> {entry.result()}" if isinstance(entry, Exchange) else str(entry)
+            lines.append(f"    {mark:<6}{told}")
+        elif place == 0 or place - 1 in shown:
+            lines.append(f"{'':<10}...")
+    return lines
+
+
+def _error_lines(error: BaseException) -> list[str]:
+    lines = "".join(traceback.format_exception_only(error)).splitlines()
+    if isinstance(error, subprocess.CalledProcessError):
+        for output in filter(None, (error.stdout, error.stderr)):
+            text = output.decode("utf-8", "replace") if isinstance(output, bytes) else output
+            lines += text.splitlines()[-MOST_LISTED:]
+    return [f"    {line}" for line in lines]
+
+
+def _listed(lines: list[str]) -> list[str]:
+    if len(lines) <= MOST_LISTED:
+        return lines
+    return [*lines[:MOST_LISTED], f"{'':<6}... ({counted(len(lines), 'request')})"]

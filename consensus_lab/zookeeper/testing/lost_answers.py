@@ -1,0 +1,210 @@
+"""Runs a user's test once for each of its requests, and loses the answer to that request.
+
+The first run has no fault, and gives the list of requests. A later run need not make the same list: threads take turns
+in another order, and paths contain random names. So a request is known again by its operation and its paths, and by
+how many such requests came before it, not by its place in the list. Which names are random is learnt on the way: a run
+that never makes the wanted request is a second run without a fault, and the names that it lacks are the random ones.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from itertools import count
+
+from consensus_lab.language.catalogue import ENGLISH, speaking, wanted
+from consensus_lab.language.sentences import language, tr
+from consensus_lab.zookeeper.testing.answers_report import (
+    Case,
+    LostAnswerError,
+    NotTriedWarning,
+    Tried,
+    places,
+    report,
+    worst,
+)
+from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
+from consensus_lab.zookeeper.testing.relay import Relay
+from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+
+__tracebackhide__ = True  # pytest shows the user's frames, not these
+
+ATTEMPTS = 3
+"""How many runs may pass without the wanted request before it counts as not tried."""
+
+Errors = type[BaseException] | tuple[type[BaseException], ...]
+Log = list[Exchange | Return]
+
+
+class LosesAnswers:
+    """The part of a test's server or ensemble that loses each answer in turn."""
+
+    _relay: Relay | None = None  # of the present run
+
+    @property
+    def hosts(self) -> str:
+        raise NotImplementedError
+
+    def reset(self) -> None:
+        raise NotImplementedError
+
+    def lose_each_answer(
+        self,
+        test: Test,
+        *,
+        only: int | Iterable[int] | None = None,
+        allow: Errors = (),
+        time_limit: float = 20.0,
+        max_requests: int = 200,
+    ) -> Tried:
+        """Run `test(hosts)` without a fault, and then once for each of its requests, whose answer is lost.
+
+        Each run begins with an empty tree. `test` may be an `async def`, and must connect to the `hosts` that it is
+        given. `only` has the numbers of the requests to try. A run may end with an error in `allow`. One that takes
+        over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
+        is raised as it is.
+        """
+        with _users_language():
+            _check_arguments(test, allow, time_limit)
+            if self._relay is not None:
+                raise RuntimeError(tr("lose_each_answer is running already: call it outside the test that it runs"))
+            return Search(self, test, allow, time_limit).through(only, max_requests)
+
+    @contextmanager
+    def undisturbed(self) -> Iterator[None]:
+        """`lose_each_answer` leaves out the requests of all clients during this block: for set-up and checks."""
+        spared = [] if self._relay is None else self._relay.spared
+        spared.append(None)
+        try:
+            yield
+        finally:
+            spared.pop()
+
+
+class Search:
+    """One call of `lose_each_answer`."""
+
+    def __init__(self, zookeeper: LosesAnswers, test: Test, allow: Errors, time_limit: float) -> None:
+        self._zookeeper, self._test, self._allow, self._time_limit = zookeeper, test, allow, time_limit
+        self._tried = Tried([])
+        self._stable: set[str] = set()  # the names that were in the paths of every run without a fault
+
+    def through(self, only: int | Iterable[int] | None, max_requests: int) -> Tried:
+        log = self._without_fault(first=True)
+        tried = self._tried = Tried(_candidates(log))
+        self._stable = _names(log)
+        numbers = _chosen(tried, only, max_requests)
+        for done, number in enumerate(numbers, 1):
+            case = self._lose(number)
+            if case is None:
+                tried.missed.append(number)
+                continue
+            tried.cases.append(case)
+            if case.hung:  # a thread cannot be ended from outside
+                raise LostAnswerError(report(tried, self._time_limit, len(numbers) - done), tried)
+        if tried.failures:
+            self._without_fault(first=False)  # a test that fails whenever it is run again says nothing of answers
+            cause = worst(tried).error if len(numbers) == 1 else None
+            raise LostAnswerError(report(tried, self._time_limit, 0), tried) from cause
+        if not tried.cases:
+            raise LostAnswerError(tr("no answer was lost, so nothing was tested") + f"\n{tried}", tried)
+        if tried.missed:
+            warnings.warn(NotTriedWarning(str(tried)), stacklevel=3)
+        return tried
+
+    def _lose(self, number: int) -> Case | None:
+        """Run the test until the answer to this request was lost. None if the request does not come again."""
+        for _ in range(ATTEMPTS):
+            run, log = self._run(self._recognizer(number))
+            lost = next((request for request in _candidates(log) if request.lost), None)
+            if lost is not None:
+                allowed = run.error is not None and isinstance(innermost(run.error), self._allow)
+                return Case(number, lost, run.error, run.hung, allowed, run.frames, log)
+            self._must_pass(run, first=False)
+            self._stable &= _names(log)
+        return None
+
+    def _recognizer(self, number: int) -> Callable[[Exchange], bool]:
+        """A function that is shown the requests of a run in turn, and says yes to the one with this number."""
+        *earlier, shape = (request.shape(self._stable) for request in self._tried.requests[:number])
+        turn, seen = earlier.count(shape), count()
+        return lambda request: request.shape(self._stable) == shape and next(seen) == turn
+
+    def _without_fault(self, first: bool) -> Log:
+        run, log = self._run(lambda request: False)
+        self._must_pass(run, first)
+        return log
+
+    def _must_pass(self, run: UserRun, first: bool) -> None:
+        """Raise the failure of a run in which no answer was lost."""
+        if not run.failed:
+            return
+        note = tr("No answer was lost in this run: the test fails without any fault.")
+        if not first:
+            note += "\n" + tr("Its first run passed. Does it depend on timing, or keep something from run to run?")
+        if run.error is None:
+            waits = tr("After {seconds:g} s (time_limit), the test still waited:", seconds=self._time_limit)
+            raise LostAnswerError("\n".join([note, waits, *places(run.frames)]), self._tried)
+        run.error.add_note(note)
+        raise run.error
+
+    def _run(self, loses: Callable[[Exchange], bool]) -> tuple[UserRun, Log]:
+        self._zookeeper.reset()
+        with Relay(self._zookeeper.hosts, loses) as relay:
+            run = UserRun(self._test, relay.hosts)
+            self._zookeeper._relay, relay.where = relay, run.where
+            try:
+                run.run(self._time_limit)
+            finally:
+                self._zookeeper._relay = None
+                relay.spared.append(None)  # what comes now is not the test's
+                log = list(relay.log)
+                closed = {
+                    each.client for each in log if isinstance(each, Exchange) and each.type == OpCode.close_session
+                }
+                run.clean_up(relay.ports, clients_left=run.failed or len(closed) < len(relay.sessions))
+        return run, log
+
+
+def _candidates(log: Log) -> list[Exchange]:
+    return [entry for entry in log if isinstance(entry, Exchange) and entry.candidate]
+
+
+def _names(log: Log) -> set[str]:
+    return {name for request in _candidates(log) for path in request.paths for name in path.split("/")}
+
+
+def _chosen(tried: Tried, only: int | Iterable[int] | None, max_requests: int) -> list[int]:
+    """The numbers of the requests to try."""
+    total = len(tried.requests)
+    if all(request.type == OpCode.close_session for request in tried.requests):
+        nothing = tr("the test made no request, so no answer could be lost")
+        advice = tr("Connect to the `hosts` that the test is given, not to `zookeeper.hosts`.")
+        raise LostAnswerError(f"{nothing}\n{advice}", tried)
+    if only is None:
+        if total > max_requests:
+            too_many = tr("the test makes {total} requests, and each takes a run of its own", total=total)
+            advice = tr("Pass max_requests={total}, or try a part, such as only=range(1, 51).", total=total)
+            raise LostAnswerError(f"{too_many}\n{advice}", tried)
+        return list(range(1, total + 1))
+    numbers = list(only) if isinstance(only, Iterable) else [only]
+    if not numbers or not all(isinstance(number, int) and 1 <= number <= total for number in numbers):
+        raise ValueError(tr("only={only!r}: the test's requests have the numbers 1 to {total}", only=only, total=total))
+    return sorted(set(numbers))
+
+
+def _check_arguments(test: object, allow: object, time_limit: object) -> None:
+    if not callable(test):
+        raise TypeError(tr("pass the function itself, without calling it: lose_each_answer(test)"))
+    kinds = allow if isinstance(allow, tuple) else (allow,)
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
+        raise TypeError(tr("allow takes a class of errors or a tuple of them, such as allow=ConnectionLoss"))
+    if not isinstance(time_limit, int | float) or not time_limit > 0:
+        raise ValueError(tr("time_limit takes the seconds that one run may take, such as time_limit=60"))
+
+
+def _users_language() -> AbstractContextManager[None]:
+    """No command of ours has chosen a language in a user's test."""
+    return speaking(wanted()) if language() == ENGLISH != wanted() else nullcontext()

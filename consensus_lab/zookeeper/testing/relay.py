@@ -1,0 +1,168 @@
+"""Ports in front of the servers for one run of a test. They note each request, and lose one answer.
+
+Why not lose it inside the server? A run that fails leaves its clients running, in any language, and they go on calling
+the address that they were given. With ports of its own, a run is out of their reach. Besides, the relay sees the
+requests to all servers of an ensemble in one order.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import struct
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from traceback import FrameSummary
+
+from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
+from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.opcodes import OpCode
+
+HEADER = struct.Struct(">ii")
+"""The beginning of a request: xid, type."""
+WELCOME = struct.Struct(">iiq")
+"""The beginning of a server's first frame: version, timeout, session."""
+FIRST_WORD = LENGTH.unpack(b"aaaa")[0]
+"""A four-letter word, read as the length of a frame, is at least this."""
+HOUSEKEEPING = {OpCode.ping, OpCode.auth, OpCode.sasl, OpCode.set_watches, OpCode.set_watches2}
+"""What a client library sends to keep its connection going. These are not the program's requests."""
+
+
+class Relay:
+    """Passes clients on to `servers` during a `with` block. `loses` is asked about each candidate, in their order."""
+
+    def __init__(self, servers: str, loses: Callable[[Exchange], bool]) -> None:
+        self.log: list[Exchange | Return] = []
+        self.sessions: dict[int, int] = {}  # the number of each session's client
+        self.spared: list[object] = []  # one entry for each block in which no answer may be lost
+        self.where: Callable[[], FrameSummary | None] = lambda: None
+        self.loses = loses
+        self._listeners = {socket.create_server(("127.0.0.1", 0)): server for server in servers.split(",")}
+        self.ports = [listener.getsockname()[1] for listener in self._listeners]
+        self.hosts = ",".join(f"127.0.0.1:{port}" for port in self.ports)
+        self._loop = asyncio.SelectorEventLoop()
+        self._ended = asyncio.Event()
+        self._thread = threading.Thread(target=self._run, name="zookeeper relay", daemon=True)
+
+    def __enter__(self) -> Relay:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self._loop.call_soon_threadsafe(self._ended.set)
+        self._thread.join()
+
+    def _run(self) -> None:
+        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:  # its end cancels all connections
+            runner.run(self._serve())
+
+    async def _serve(self) -> None:
+        for listener, server in self._listeners.items():
+            listener.setblocking(False)
+            self._loop.add_reader(listener, self._accept, listener, server, set())
+        await self._ended.wait()
+        for listener in self._listeners:
+            self._loop.remove_reader(listener)
+            listener.close()
+
+    def _accept(self, listener: socket.socket, server: str, tasks: set[asyncio.Task[None]]) -> None:
+        with suppress(OSError):
+            client, upstream = listener.accept()[0], socket.socket()
+            task = self._loop.create_task(Link(self, client, upstream).run(server))
+            tasks.add(task)  # the event loop itself does not keep its tasks
+            for end in client, upstream:
+                task.add_done_callback(lambda _, end=end: end.close())  # type: ignore[misc]
+
+
+class Link:
+    """One connection of a client, and the connection to the server that belongs to it."""
+
+    def __init__(self, relay: Relay, client: socket.socket, server: socket.socket) -> None:
+        self._relay, self._client, self._server = relay, client, server
+        self._loop = asyncio.get_running_loop()
+        self._number = 0
+        self._welcomed = asyncio.Event()
+        self._waiting: dict[int, Exchange] = {}  # by xid
+        self._doomed: Exchange | None = None
+
+    async def run(self, server: str) -> None:
+        """Pass frames on until the server hangs up or an answer is lost."""
+        host, _, port = server.rpartition(":")
+        with suppress(OSError, EOFError):
+            for end in self._client, self._server:
+                end.setblocking(False)
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await self._loop.sock_connect(self._server, (host, int(port)))
+            head = await self._read(self._client, LENGTH.size)
+            if LENGTH.unpack(head)[0] >= FIRST_WORD:
+                await self._pass_word(head)
+                return
+            await self._loop.sock_sendall(self._server, head + await self._read(self._client, LENGTH.unpack(head)[0]))
+            requests = self._loop.create_task(self._pass_requests())
+            try:
+                await self._pass_answers()
+            finally:
+                requests.cancel()
+                await asyncio.wait([requests])
+
+    async def _pass_word(self, word: bytes) -> None:
+        await self._loop.sock_sendall(self._server, word)
+        while text := await self._loop.sock_recv(self._server, 1 << 16):
+            await self._loop.sock_sendall(self._client, text)
+
+    async def _pass_requests(self) -> None:
+        """Requests behind the one whose answer will be lost stay here, so that each run loses exactly one answer."""
+        await self._welcomed.wait()
+        with suppress(OSError, EOFError, struct.error):
+            while self._doomed is None:
+                frame = await self._frame(self._client)
+                self._note(frame)
+                await self._send(self._server, frame)
+            return
+        with suppress(OSError):
+            self._server.shutdown(socket.SHUT_WR)
+
+    def _note(self, frame: bytes) -> None:
+        xid, type = HEADER.unpack_from(frame)
+        if type not in HOUSEKEEPING:
+            exchange = self._waiting[xid] = Exchange(self._number, type, frame[HEADER.size :], not self._relay.spared)
+            self._relay.log.append(exchange)
+            if exchange.candidate and self._relay.loses(exchange):
+                self._doomed = exchange
+
+    async def _pass_answers(self) -> None:
+        frame = await self._frame(self._server)
+        self._welcome(frame)
+        while True:
+            await self._send(self._client, frame)
+            frame = await self._frame(self._server)
+            if exchange := self._waiting.pop(LENGTH.unpack_from(frame)[0], None):
+                exchange.answer = frame
+                if exchange is self._doomed:
+                    exchange.lost, exchange.where = True, self._relay.where()
+                    return
+
+    def _welcome(self, frame: bytes) -> None:
+        _, timeout, session = WELCOME.unpack_from(frame)
+        sessions = self._relay.sessions
+        if timeout > 0:  # otherwise the session is over, and the server hangs up
+            if session in sessions:
+                self._relay.log.append(Return(sessions[session]))
+            self._number = sessions.setdefault(session, len(sessions) + 1)
+            self._welcomed.set()
+
+    async def _send(self, end: socket.socket, frame: bytes) -> None:
+        await self._loop.sock_sendall(end, LENGTH.pack(len(frame)) + frame)
+
+    async def _frame(self, end: socket.socket) -> bytes:
+        return await self._read(end, LENGTH.unpack(await self._read(end, LENGTH.size))[0])
+
+    async def _read(self, end: socket.socket, count: int) -> bytes:
+        data = bytearray()
+        while len(data) < count:
+            piece = await self._loop.sock_recv(end, min(count - len(data), 1 << 16))
+            if not piece:
+                raise EOFError
+            data += piece
+        return bytes(data)
