@@ -107,6 +107,7 @@ class DataTree:
         """Return whether new nodes at these paths below one parent trigger no watch and count in no quota."""
         return (
             not (self.quotas.paths or self.data_watches.recursive or self.child_watches.recursive)
+            and not parent_path.startswith(QUOTA)  # the first quota may begin here
             and (parent_path or ROOT) not in self.child_watches.by_path
             and self.data_watches.by_path.keys().isdisjoint(paths)
         )
@@ -209,7 +210,7 @@ class DataTree:
 
     def restore(self, path: str, node: DataNode) -> None:
         """Add a node from a snapshot. Its parent must exist (KeyError). Call `restored` after the last node."""
-        parent = self.nodes[split(path)[0]] if path else None
+        parent = self.nodes[path[: path.rindex("/")]] if path else None
         self.nodes[path] = node
         if parent is None:
             self.nodes[ROOT] = node

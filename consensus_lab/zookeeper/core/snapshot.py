@@ -33,7 +33,7 @@ LONG = struct.Struct(">q")
 NODE = struct.Struct(">qqqqqiiiqq")  # the ACL's number and StatPersisted
 NO_DATA = INT.pack(-1)
 SEALED_ZXID = LONG.size * 2 + len(END_OF_NODES)
-BATCH = 512  # nodes that are checksummed and written together
+BATCH = 64 * 1024  # bytes of nodes that are checksummed and written together
 
 
 class SnapshotError(Exception):
@@ -139,12 +139,13 @@ def chunks(
     """
     summed = Sealing()
     yield summed.add(opening(sessions, lists))
-    batch: list[bytes] = []
+    batch, size = list[bytes](), 0
     for path, data, acl, stat in nodes:
-        batch.append(encoded(path, data, acl, stat))
-        if len(batch) == BATCH:
+        batch.append(node := encoded(path, data, acl, stat))
+        size += len(node)
+        if size >= BATCH:
             yield summed.add(b"".join(batch))
-            batch.clear()
+            batch, size = [], 0
     yield summed.add(b"".join((*batch, END_OF_NODES)))
     yield summed.seal()
     digest, last_zxid = closing()
@@ -203,11 +204,7 @@ class SnapshotReader:
 
     def finish(self) -> Closing:
         """Return the digest and the last zxid, if they are there."""
-        try:
-            check_seal(self._archive)
-            return read_rest(self._archive)
-        except JuteError as error:
-            raise SnapshotError(self._archive.at, str(error)) from error
+        return read_closing(self._archive)
 
 
 def read_snapshot(data: bytes | memoryview) -> Snapshot:
@@ -217,11 +214,19 @@ def read_snapshot(data: bytes | memoryview) -> Snapshot:
     return Snapshot(reader.sessions, reader.lists, nodes, *reader.finish())
 
 
-def read_opening(archive: InputArchive) -> tuple[dict[int, int], dict[int, tuple[ACL, ...]]]:
-    """Decode the header, the sessions and the ACLs."""
-    header = archive.read_record(FileHeader)
+def read_header(archive: InputArchive) -> None:
+    """Check the header. Raises SnapshotError."""
+    try:
+        header = archive.read_record(FileHeader)
+    except JuteError as error:
+        raise SnapshotError(archive.at, str(error)) from error
     if header.magic != MAGIC:
         raise SnapshotError(0, f"a snapshot begins with {MAGIC:#x}, but this file with {header.magic & 0xFFFFFFFF:#x}")
+
+
+def read_opening(archive: InputArchive) -> tuple[dict[int, int], dict[int, tuple[ACL, ...]]]:
+    """Decode the header, the sessions and the ACLs."""
+    read_header(archive)
     sessions = {archive.read_long(): archive.read_int() for _ in range(archive.read_int())}
     lists = {archive.read_long(): read_list(archive) for _ in range(archive.read_int())}
     return sessions, lists
@@ -262,22 +267,29 @@ def check_length(length: int, left: int, at: int) -> int:
     return length
 
 
-def check_seal(archive: InputArchive) -> None:
+def check_seal(archive: InputArchive, before: int) -> None:
     """Compare the checksum here with that of all bytes before it."""
     end = archive.at
     found = archive.read_long()
     archive.read_ustring()
-    if found != adler32(memoryview(archive.data)[:end]):
+    if found != adler32(memoryview(archive.data)[:end], before):
         raise SnapshotError(end, "the checksum of the bytes before it is wrong")
 
 
-def read_rest(archive: InputArchive) -> Closing:
-    """Decode the parts after the first checksum, as far as they are there. The digest may be missing."""
+def read_closing(archive: InputArchive, before: int = 1) -> Closing:
+    """Check the checksum behind the nodes, and decode the parts after it, as far as they are there.
+
+    If the archive lacks the beginning of the file, `before` is the checksum of that. Raises SnapshotError.
+    """
     digest = last_zxid = None
-    if archive.rest > SEALED_ZXID:
-        digest = Digest(archive.read_long(), archive.read_int(), archive.read_long() % (1 << 64))
-        check_seal(archive)
-    if archive.rest:
-        last_zxid = archive.read_long()
-        check_seal(archive)
+    try:
+        check_seal(archive, before)
+        if archive.rest > SEALED_ZXID:
+            digest = Digest(archive.read_long(), archive.read_int(), archive.read_long() % (1 << 64))
+            check_seal(archive, before)
+        if archive.rest:
+            last_zxid = archive.read_long()
+            check_seal(archive, before)
+    except JuteError as error:
+        raise SnapshotError(archive.at, str(error)) from error
     return digest, last_zxid

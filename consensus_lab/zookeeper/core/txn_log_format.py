@@ -13,7 +13,7 @@ of the transactions. (Apache: FileTxnLog.java, FilePadding.java, TxnLogToolkit.j
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 from zlib import adler32
 
@@ -32,7 +32,13 @@ ZXID = struct.Struct(">q")
 ZXID_AT = 12  # offset in a body, after TxnHeader's client id and cxid
 
 
-SMALLEST_ENTRY = SUM_AND_LENGTH.size + ZXID_AT + ZXID.size + len(END_OF_RECORD)
+SMALLEST_BODY = ZXID_AT + ZXID.size
+PIECE = 64 * 1024  # bytes that are read at a time, unless an entry is longer
+
+Read = Callable[[int, int], bytes]
+"""Returns a number of bytes of a file from an offset on, or fewer at its end. Arguments: the offset, the number."""
+
+_new = tuple.__new__  # makes a NamedTuple in half the time of its class
 
 
 class LogError(Exception):
@@ -80,37 +86,37 @@ def read_header(data: bytes | memoryview) -> FileHeader:
 
 
 def entries(data: bytes | memoryview, after: int = 0) -> Iterator[Entry]:
+    """The same as `read_entries`, for a log that is in memory."""
+    return read_entries(lambda at, count: bytes(data[at : at + count]), after)
+
+
+def read_entries(read: Read, after: int = 0) -> Iterator[Entry]:
     """Check the header, and yield the complete entries. Raises LogError at damage, after the valid entries before it.
 
-    Entries up to the zxid `after` are skipped, and their checksums are not checked.
+    Entries up to the zxid `after` are skipped, and their checksums are not checked. A log may have gigabytes, so only
+    a piece of it is in memory. The length of a torn entry may be any number: its end is looked at before it is read.
     """
-    read_header(data)
-    data = memoryview(data)
-    start = len(HEADER)
-    while after and (end := whole_entry(data, start)) is not None:
-        if end - start < SMALLEST_ENTRY or ZXID.unpack_from(data, start + SUM_AND_LENGTH.size + ZXID_AT)[0] > after:
-            break
-        start = end
-    while (end := whole_entry(data, start)) is not None:
-        checksum, _ = SUM_AND_LENGTH.unpack_from(data, start)
-        body = bytes(data[start + SUM_AND_LENGTH.size : end - len(END_OF_RECORD)])
+    piece, offset, at = read(0, PIECE), 0, len(HEADER)  # `offset` is where the piece begins, `at` a place in it
+    read_header(piece)
+    head, mark = SUM_AND_LENGTH.size, END_OF_RECORD[0]
+    while True:
+        if len(piece) - at < head + SMALLEST_BODY:
+            piece, offset, at = read(offset + at, PIECE), offset + at, 0
+            if len(piece) < head:
+                return
+        checksum, length = SUM_AND_LENGTH.unpack_from(piece, at)
+        start, begin, stop = offset + at, at + head, at + head + length
+        inside, at = stop < len(piece), stop + 1
+        if length <= 0 or (piece[stop] != mark if inside else read(offset + stop, 1) != END_OF_RECORD):
+            return
+        if after and length >= SMALLEST_BODY and ZXID.unpack_from(piece, begin + ZXID_AT)[0] <= after:
+            continue
+        after, body = 0, piece[begin:stop] if inside else read(offset + begin, length)
         if checksum != adler32(body):
             raise LogError(start, "the checksum of an entry is wrong")
-        if len(body) < ZXID_AT + ZXID.size:
+        if len(body) < SMALLEST_BODY:
             raise LogError(start, f"an entry of {len(body)} bytes is too short for a transaction's header")
-        yield Entry(zxid_of(body), body, start, end)
-        start = end
-
-
-def whole_entry(data: memoryview, start: int) -> int | None:
-    """Return the end of the entry at `start`, or None if the log ends here."""
-    if len(data) < start + SUM_AND_LENGTH.size:
-        return None
-    length: int = SUM_AND_LENGTH.unpack_from(data, start)[1]
-    end = start + SUM_AND_LENGTH.size + length + len(END_OF_RECORD)
-    if length <= 0 or len(data) < end or data[end - 1 : end] != END_OF_RECORD:
-        return None
-    return end
+        yield _new(Entry, (ZXID.unpack_from(body, ZXID_AT)[0], body, start, offset + at))
 
 
 def padded_size(position: int, size: int, block: int) -> int:
@@ -122,10 +128,10 @@ def padded_size(position: int, size: int, block: int) -> int:
     return size + block
 
 
-def end_of(data: bytes | memoryview, zxid: int) -> int:
-    """The offset at which to cut a log so that it has nothing after `zxid`. Raises LogError as `entries` does."""
+def end_of(log: Iterable[Entry], zxid: int) -> int:
+    """The offset at which to cut a log with these entries so that it has nothing after `zxid`."""
     end = len(HEADER)
-    for found in entries(data):
+    for found in log:
         if found.zxid > zxid:
             break
         end = found.end

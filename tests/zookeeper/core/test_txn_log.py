@@ -87,6 +87,6 @@ def test_without_a_block_no_zeros_are_laid() -> None:
 def test_a_log_is_cut_right_after_a_transaction() -> None:
     logged = [encode(TxnHeader(1, 1, zxid, 1, -1)) for zxid in (5, 6, 7)]
     data = HEADER + b"".join(map(entry, logged))
-    assert [found.zxid for found in entries(data[: end_of(data, 6)])] == [5, 6]
-    assert end_of(data, 4) == len(HEADER)
-    assert end_of(data, 9) == len(data)
+    assert [found.zxid for found in entries(data[: end_of(entries(data), 6)])] == [5, 6]
+    assert end_of(entries(data), 4) == len(HEADER)
+    assert end_of(entries(data), 9) == len(data)

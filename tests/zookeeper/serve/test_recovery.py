@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -225,10 +226,10 @@ def test_snappy_data_is_unpacked_and_other_data_refused(data: bytes, noise: byte
         with snappy.SnappyFile(Path(folder) / "packed") as file:
             file.write(data * 500)
         packed = (Path(folder) / "packed").read_bytes()
-    assert snappy.unpacked(packed) == data * 500
+    assert b"".join(snappy.unpacked(BytesIO(packed))) == data * 500
     for damaged in (packed[:-1], snappy.HEADER + noise):
         with suppress(SnapshotError):
-            snappy.unpacked(damaged)
+            list(snappy.unpacked(BytesIO(damaged)))
 
 
 def test_without_the_snappy_package_the_message_names_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -236,7 +237,7 @@ def test_without_the_snappy_package_the_message_names_it(tmp_path: Path, monkeyp
     with pytest.raises(MissingError, match=r"needs the package cramjam: .* -m pip install .cramjam"):
         snappy.require()
     with pytest.raises(SnapshotError, match="it is compressed with snappy, which needs the package cramjam"):
-        snappy.unpacked(snappy.HEADER)
+        list(snappy.unpacked(BytesIO(snappy.HEADER)))
 
 
 def test_a_log_lies_in_zeros_and_rolls_to_a_file_named_after_its_first_transaction(tmp_path: Path) -> None:

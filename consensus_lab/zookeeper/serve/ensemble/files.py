@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import zlib
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path
@@ -37,7 +37,8 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
-from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
+from consensus_lab.zookeeper.core.snapshot_loading import load
+from consensus_lab.zookeeper.core.txn_log_format import Entry, LogError
 from consensus_lab.zookeeper.core.txns import HEADER
 from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
@@ -46,12 +47,13 @@ from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import DamagedError, DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
 from consensus_lab.zookeeper.serve.storage.recovery import transactions
-from consensus_lab.zookeeper.serve.storage.snapshot_file import contents, looks_whole, restore
-from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile, truncate
+from consensus_lab.zookeeper.serve.storage.snapshot_file import looks_whole, read_pieces
+from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile, entries_of, truncate
 from consensus_lab.zookeeper.wire.jute import JuteError
 
 ACCEPTED, CURRENT = "acceptedEpoch", "currentEpoch"
 MOST_BASES = 10  # snapshots from which the log may be cut
+MOST_BYTES = 32 * 1024 * 1024  # of the transactions that are read from the log into memory
 
 
 class QuorumFiles:
@@ -182,27 +184,46 @@ def read_epochs(folder: DataDir, last: int) -> tuple[int, int]:
 def last_logged(folder: DataDir, before: int, most: int, after: int = 0) -> tuple[Txn, ...]:
     """Return the last transactions between two zxids, at most `most`, without gaps.
 
+    They have at most `MOST_BYTES`, unless there is only one. A caller that names `after` wants all from there on, for a
+    learner. It gets none if they have more bytes, and the rest of the log is not read.
+
     The log has a gap where this server received a snapshot instead of the transactions that it had missed. Transactions
     before a gap are left out: the last of them may never have been committed. Raises DamagedError.
 
     A received snapshot has a zxid that is in no log, and a new log begins after it. The same is true of the snapshot
     with which a leader begins its epoch, if the leader has restarted just before. That only costs a learner more time.
     """
-    found: deque[Txn] = deque(maxlen=most)
-    snapshots = [file.zxid for file in folder.snapshots()]
-    for log in folder.logs_after(after or max(0, before - most - 1)):
-        if found and any(long_of(found[-1].zxid) < snapshot < log.zxid for snapshot in snapshots):
-            found.clear()
+    found, size = deque[Entry](), 0
+    for entry in logged_between(folder, after or max(0, before - most - 1), after, before):
+        if entry is None:
+            found, size = deque(), 0
+            continue
+        found.append(entry)
+        size += len(entry.body)
+        while len(found) > most or (size > MOST_BYTES and len(found) > 1):
+            if after and size > MOST_BYTES:
+                return ()
+            size -= len(found.popleft().body)
+    return tuple(txn_of(entry.body) for entry in found)
+
+
+def logged_between(folder: DataDir, since: int, after: int, before: int) -> Iterator[Entry | None]:
+    """Yield the entries between two zxids in the logs from `since` on, and None for each gap. Raises DamagedError."""
+    snapshots, last = [file.zxid for file in folder.snapshots()], 0
+    for log in folder.logs_after(since):
+        if any(last < snapshot < log.zxid for snapshot in snapshots):
+            yield None
         try:
-            for entry in entries(log.path.read_bytes(), after):
-                if entry.zxid >= before:
-                    return tuple(found)
-                if found and entry.zxid not in (long_of(found[-1].zxid) + 1, entry.zxid >> 32 << 32 | 1):
-                    found.clear()
-                found.append(txn_of(entry.body))
+            for entry in entries_of(log.path, after):
+                zxid = entry.zxid
+                if zxid >= before:
+                    return
+                if zxid != last + 1 and zxid & 0xFFFFFFFF != 1:
+                    yield None
+                yield entry
+                last = zxid
         except LogError as error:
             raise DamagedError(f"{log.path}: at byte {error.offset}: {error}") from error
-    return tuple(found)
 
 
 def oldest_state(folder: DataDir) -> Zxid:
@@ -247,7 +268,7 @@ def is_logged(folder: DataDir, zxid: int) -> bool:
     """Return whether a log has this transaction."""
     for log in folder.logs_after(zxid)[:1]:
         with suppress(LogError):
-            found = next(entries(log.path.read_bytes(), zxid - 1), None)
+            found = next(entries_of(log.path, zxid - 1), None)
             return found is not None and found.zxid == zxid
     return False
 
@@ -263,7 +284,7 @@ def load_as_of(folder: DataDir, zxid: int, tree: DataTree) -> Database:
     for file in folder.snapshots():
         if file.zxid <= zxid and looks_whole(file.path):
             try:
-                database = restore(contents(file.path), file.zxid, tree)
+                database = load(read_pieces(file.path), file.zxid, tree)
                 bodies = (entry.body for _, entry in transactions(folder, file.zxid) if entry.zxid <= zxid)
                 replay_all(database, bodies)
             except (SnapshotError, JuteError, OSError, EOFError, zlib.error) as error:

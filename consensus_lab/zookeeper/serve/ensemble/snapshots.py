@@ -8,7 +8,6 @@ The learner also reads it in pieces, and writes them into the file that becomes 
 from __future__ import annotations
 
 import asyncio
-import mmap
 import os
 import signal
 from collections.abc import AsyncGenerator, Iterator
@@ -16,7 +15,6 @@ from itertools import count
 from pathlib import Path
 from typing import IO
 from weakref import finalize
-from zlib import adler32
 
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
@@ -27,6 +25,7 @@ from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.snapshot_file import finish, unfinished
 
 SMALL = 2000  # trees with up to this many nodes are written at once, without a child
+SMALL_BYTES = 4 * 1024 * 1024  # ... unless their paths and data are larger than this
 PIECE = 256 * 1024  # bytes of the file that are sent at a time
 SOON = 0.02  # seconds until the child has probably written more
 
@@ -85,10 +84,9 @@ class Received:
     def keep(self, target: Path) -> None:
         """Add the checksum, make the file durable, and rename it to `target`."""
         assert self._file is not None
-        with self._file, mmap.mmap(self._file.fileno(), 0, access=mmap.ACCESS_READ) as written:
-            seal = LONG.pack(adler32(written)) + END_OF_NODES
+        with self._file:
             self._file.seek(0, os.SEEK_END)
-            self._file.write(seal)
+            self._file.write(LONG.pack(self._stream.checksum) + END_OF_NODES)
         self._file = None
         finish(self._path, target)
 
@@ -105,7 +103,7 @@ class Sent:
     def __init__(self, database: Database, folder: DataDir) -> None:
         self._small = b""
         self._path: Path | None = None
-        if len(database.tree.nodes) <= SMALL:
+        if len(database.tree.nodes) <= SMALL and database.tree.data_size <= SMALL_BYTES:
             self._small = b"".join(body_of(database))
             return
         self._path = path = temporary(folder)

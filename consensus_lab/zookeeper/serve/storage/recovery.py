@@ -7,6 +7,7 @@ holds for a transaction of which only the snapshot contains a part. (Apache: Fil
 
 from __future__ import annotations
 
+import struct
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -14,14 +15,18 @@ from pathlib import Path
 
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.txn_log_format import HEADER, Entry, LogError, entries
+from consensus_lab.zookeeper.core.replay import Replay
+from consensus_lab.zookeeper.core.txn_log_format import HEADER, Entry, LogError
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.serve.errors import DamagedError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, NamedFile, sync_file, sync_folder
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, Style, restore_newest, write_snapshot
+from consensus_lab.zookeeper.serve.storage.txn_log_file import entries_of
 from consensus_lab.zookeeper.wire.jute import JuteError
 
 EPOCH = 32  # a zxid's upper bits are the epoch: each new leader starts one, and counts its zxids from the start
+EACH_DIGEST = 50_000  # transactions at the beginning of a replay whose digests are all compared
+DIGEST_EVERY = 1000  # transactions between two comparisons after that
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,15 +125,22 @@ def since(began: float) -> int:
 
 
 def replay(folder: DataDir, database: Database) -> int:
-    """Apply every transaction after the snapshot's last one. Returns their number."""
-    count = 0
-    for log, found in transactions(folder, database.tree.last_processed_zxid):
+    """Apply every transaction after the snapshot's last one. Returns their number.
+
+    Comparing each digest would double the time of a long replay. A tree that has gone wrong keeps a wrong digest, so
+    there it is enough to compare one from time to time.
+    """
+    count, common = 0, Replay(database)
+    for count, (log, found) in enumerate(transactions(folder, database.tree.last_processed_zxid), 1):
         try:
-            logged = decode_txn(found.body)
-            database.replay(*logged)
-        except JuteError as error:
+            if not common.take(found.body):
+                common.end()
+                database.replay(*decode_txn(found.body))
+            elif count <= EACH_DIGEST or count % DIGEST_EVERY == 0:
+                common.end()
+        except (JuteError, struct.error) as error:
             raise DamagedError(f"{log.path}: the transaction {found.zxid:#x} cannot be read: {error}") from error
-        count += 1
+    common.end()
     return count
 
 
@@ -153,11 +165,12 @@ def read_log(log: NamedFile, *, is_last: bool) -> Iterator[Entry]:
     If the server died just after it had created the last one, that is empty, or full of zeros after a power failure:
     the size of a file may be on the disk before its content. Nothing in it was acknowledged, so delete it.
     """
-    data = log.path.read_bytes()  # no mmap: on a full tmpfs, a hole in the file would end us by SIGBUS
-    if is_last and not any(data[: len(HEADER)]):
+    with log.path.open("rb") as file:
+        is_blank = not any(file.read(len(HEADER)))
+    if is_last and is_blank:
         log.path.unlink()
         return
     try:
-        yield from entries(memoryview(data))
+        yield from entries_of(log.path)
     except LogError as error:
         raise DamagedError(f"{log.path}: at byte {error.offset}: {error}") from error

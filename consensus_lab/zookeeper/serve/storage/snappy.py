@@ -5,9 +5,12 @@ Needs the package cramjam from the extra `snappy`. (Apache: SnapStream.java; org
 
 from __future__ import annotations
 
+import os
 import struct
+from collections.abc import Iterator
 from pathlib import Path
 from types import TracebackType
+from typing import IO
 
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
 from consensus_lab.zookeeper.serve.errors import MissingError
@@ -58,20 +61,19 @@ class SnappyFile:
             self._file.write(struct.pack(">i", len(packed)) + packed)
 
 
-def unpacked(data: bytes) -> bytes:
-    """Decompress a whole file. Raises SnapshotError."""
+def unpacked(file: IO[bytes]) -> Iterator[bytes]:
+    """Yield the decompressed blocks of a file. Raises SnapshotError."""
     try:
         import cramjam
     except ImportError:
         raise SnapshotError(0, str(MissingError("it is compressed with snappy, which", "cramjam", "snappy"))) from None
-    blocks, at = [], len(HEADER)
-    while at < len(data):
-        length = int.from_bytes(data[at : at + 4], "big")
-        block, at = data[at + 4 : at + 4 + length], at + 4 + length
+    size, at = file.seek(0, os.SEEK_END), file.seek(len(HEADER))
+    while announced := file.read(4):
+        length = int.from_bytes(announced, "big")
+        block, at = file.read(min(length, size)), at + 4 + length
         if len(block) < length:
             raise SnapshotError(at, f"a block of {length} bytes is cut off after {len(block)}")
         try:
-            blocks.append(bytes(cramjam.snappy.decompress_raw(block)))
+            yield bytes(cramjam.snappy.decompress_raw(block))
         except cramjam.DecompressionError as error:
             raise SnapshotError(at, f"a block cannot be unpacked: {error}") from error
-    return b"".join(blocks)

@@ -21,24 +21,18 @@ from pathlib import Path
 from typing import IO
 
 from consensus_lab.net.disk import datasync, fsync
-from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.digest import VERSION
-from consensus_lab.zookeeper.core.snapshot import (
-    LAST_BYTES,
-    Closing,
-    Digest,
-    SnapshotError,
-    SnapshotReader,
-    chunks,
-)
+from consensus_lab.zookeeper.core.snapshot import LAST_BYTES, Closing, Digest, SnapshotError, chunks
+from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.serve.errors import DamagedError
 from consensus_lab.zookeeper.serve.storage import snappy
 from consensus_lab.zookeeper.serve.storage.child import in_child
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, NamedFile, sync_folder
 
 ATTEMPTS = 100  # the number of snapshots that are tried, as with Apache
+PIECE = 1024 * 1024  # bytes that are read at a time
 MOST_WAITING = 1024 * 1024  # bytes of a snapshot not yet on disk: the log's next fsync might have to wait for them
 MAGIC = {".gz": b"\x1f\x8b", ".snappy": snappy.MAGIC}
 """The first bytes of compressed snapshots."""
@@ -55,7 +49,7 @@ def restore_newest(folder: DataDir, tree: DataTree, warn: Callable[[str], None])
     candidates = [file for file in folder.snapshots() if looks_whole(file.path)][:ATTEMPTS]
     for file in candidates:
         try:
-            return file, restore(contents(file.path), file.zxid, tree)
+            return file, load(read_pieces(file.path), file.zxid, tree)
         except (SnapshotError, OSError, EOFError, zlib.error) as error:
             warn(f"{file.path} is skipped: {error}")
     if candidates:
@@ -74,34 +68,25 @@ def looks_whole(path: Path) -> bool:
         return file.read() == LAST_BYTES
 
 
-def contents(path: Path) -> bytes:
-    """Read the bytes of a snapshot, and decompress them if necessary."""
+def read_pieces(path: Path) -> Iterator[bytes]:
+    """Yield the bytes of a snapshot in pieces, and decompress them if necessary."""
     if path.suffix == ".snappy":
-        return snappy.unpacked(path.read_bytes())
-    if path.suffix == ".gz":
-        with gzip.open(path, "rb") as file:
-            return file.read()
-    return path.read_bytes()
+        with path.open("rb") as packed:
+            yield from snappy.unpacked(packed)
+        return
+    with gzip.open(path, "rb") if path.suffix == ".gz" else path.open("rb") as file:
+        while piece := file.read(PIECE):
+            yield piece
+
+
+def contents(path: Path) -> bytes:
+    """Read all bytes of a snapshot, and decompress them if necessary."""
+    return b"".join(read_pieces(path))
 
 
 def restore(data: bytes, zxid: int, tree: DataTree) -> Database:
     """Replace the contents of `tree` by a snapshot whose name has this zxid. Raises SnapshotError."""
-    reader = SnapshotReader(data)
-    tree.clear()
-    for number, acl in reader.lists.items():
-        tree.acls.restore(number, acl)
-    for path, content, number, stat in reader.nodes():
-        try:
-            tree.restore(path, DataNode.restored(content, number, stat))
-        except KeyError:
-            raise SnapshotError(0, f"the node {path} comes before its parent") from None
-    digest, _ = reader.finish()
-    tree.restored()
-    tree.last_processed_zxid = zxid
-    database = Database(tree, reader.sessions)
-    if digest is not None:
-        database.digest_from_zxid = digest.zxid
-    return database
+    return load([data], zxid, tree)
 
 
 # -- writing -----------------------------------------------------------------------------------------------------------

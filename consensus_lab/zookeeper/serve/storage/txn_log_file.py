@@ -8,11 +8,12 @@ transactions.
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 from time import monotonic
 
 from consensus_lab.net.disk import datasync, fsync
-from consensus_lab.zookeeper.core.txn_log_format import HEADER, end_of, entry, padded_size, zxid_of
+from consensus_lab.zookeeper.core.txn_log_format import HEADER, Entry, end_of, entry, padded_size, read_entries, zxid_of
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
 
@@ -88,6 +89,20 @@ class LogFile:
         self.last_sync_ms = (monotonic() - began) * 1000
 
 
+def entries_of(path: Path, after: int = 0) -> Iterator[Entry]:
+    """Yield the entries of a file after a zxid, reading it piece by piece. Raises LogError or OSError.
+
+    There is no mmap: on a full tmpfs, a hole in the file would end the server by SIGBUS.
+    """
+    with path.open("rb") as file:
+
+        def read(at: int, count: int) -> bytes:
+            file.seek(at)
+            return file.read(count)
+
+        yield from read_entries(read, after)
+
+
 def truncate(folder: DataDir, zxid: int) -> None:
     """Delete all transactions after `zxid`. A leader asks for this (TRUNC) if they were never committed.
 
@@ -97,7 +112,7 @@ def truncate(folder: DataDir, zxid: int) -> None:
     for log in reversed(later):
         log.path.unlink()
         sync_folder(folder.log_dir)
-    data = first.path.read_bytes()
+    end = end_of(entries_of(first.path), zxid)
     with open(first.path, "r+b") as file:
-        file.truncate(end_of(data, zxid))
+        file.truncate(end)
         fsync(file.fileno())
