@@ -32,6 +32,14 @@ class ContainerManager:
             self._next_delete += 60_000 // self._settings.containers_per_minute
             yield self._candidates.pop()
 
+    def hurry(self, tree: DataTree, now: Now) -> list[str]:
+        """Check now, and let the next `due` yield all that is found, at any rate. Returns these paths."""
+        found = list(self._find(tree, now))
+        self._candidates = found[::-1]
+        self._next_check = now.elapsed + self._settings.container_check_interval
+        self._next_delete = now.elapsed - len(found) * 60_000
+        return found
+
     def _find(self, tree: DataTree, now: Now) -> Iterator[str]:
         never_used = self._settings.container_never_used
         for path in tree.containers:

@@ -91,7 +91,7 @@ class Server:
         self.connections: dict[int, Connection] = {}  # the current connections by session id
         self._spoken: dict[Connection, None] = {}
         self.authority = Authority(settings)
-        self._containers = ContainerManager(settings, now)
+        self.containers = ContainerManager(settings, now)
         self._chain = self._make_chain(audit)
         self._identification = Identification(settings)
         self._opening = self._make_opening(admit)
@@ -129,8 +129,7 @@ class Server:
         if connection.closing:
             return
         self._set_time(now)
-        if connection.rest:
-            data = connection.rest + data
+        data = connection.rest.add(data)
         at = 0
         if connection.session is None:
             at = self._opening.greet(connection, data, now)
@@ -138,7 +137,8 @@ class Server:
             return  # the session is over, and its connection is about to close: ignore further requests
         if connection.session is not None and not connection.closing:
             at = self._take_frames(connection, data, at)
-        connection.rest = data[at:]
+        if at < len(data):
+            connection.rest.keep_frames(data[at:], self.settings.longest_frame)
         if connection.out:
             self._spoken[connection] = None
 
@@ -173,7 +173,7 @@ class Server:
         self._set_time(now)
         for session in self.sessions.expired(now.elapsed):
             self._expire(session)
-        for path in self._containers.due(self.database.tree, now):
+        for path in self.containers.due(self.database.tree, now):
             record = DeleteContainerRequest(path)
             self._chain.prep.process(Request(None, 0, 0, OpCode.delete_container, record, (), now))
 

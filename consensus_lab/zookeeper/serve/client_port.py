@@ -13,7 +13,9 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
-from typing import cast
+from collections.abc import Callable
+from functools import partial
+from typing import ClassVar, cast
 
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
@@ -149,6 +151,8 @@ class Client(asyncio.Protocol):
 class ClientPort:
     """Listens for clients, and keeps the open connections."""
 
+    make_client: ClassVar[Callable[[ClientPort], Client]] = Client  # `faults` has its own, for its whole process
+
     def __init__(self, service: Service, *, secure: bool = False, keep_alive: bool = False) -> None:
         self.service = service
         self.secure = secure
@@ -165,12 +169,13 @@ class ClientPort:
         If `secure` is False but there is a TLS context, clients may connect with or without TLS.
         """
         loop = asyncio.get_running_loop()
+        make = partial(ClientPort.make_client, self)
         try:
             host = listening_host(address)
             if tls is not None and not self.secure:
-                self._server = UnifiedPort(listening_sockets(host, port, backlog), lambda: Client(self), tls)
+                self._server = UnifiedPort(listening_sockets(host, port, backlog), make, tls)
             else:
-                self._server = await loop.create_server(lambda: Client(self), host, port, backlog=backlog, ssl=tls)
+                self._server = await loop.create_server(make, host, port, backlog=backlog, ssl=tls)
         except OSError as error:
             raise ListenError("secureClientPort" if self.secure else "clientPort", address, port, error) from error
         self.port = self._server.sockets[0].getsockname()[1]

@@ -37,9 +37,15 @@ LENGTH = 4  # bytes, before every frame
 MANY_GONE = 10_000  # closed connections: asyncio's own loop, unlike uvloop, leaves a reference cycle for each
 
 
+class WallClock:
+    """The clock of nodes and transactions. Only `faults` moves it, in a process that was started for that."""
+
+    ahead = 0  # ms
+
+
 def now() -> Now:
     """The current time in ms, in the form that the service needs."""
-    return Now(int(time.time() * 1000), int(time.monotonic() * 1000))
+    return Now(int(time.time() * 1000) + WallClock.ahead, int(time.monotonic() * 1000))
 
 
 class Service:

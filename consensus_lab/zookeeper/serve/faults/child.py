@@ -1,0 +1,123 @@
+"""The parent's end of the pipes to one server. Each order and each answer is a line of JSON.
+
+A server ends when its standard input is closed. So none outlives its parent, even if that is killed. Threads read the
+pipes on both ends, because Windows cannot wait for a pipe with a time limit.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import threading
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from queue import Empty, SimpleQueue
+from typing import IO, Any
+
+from consensus_lab.zookeeper.serve.faults.reports import Switches
+
+PATIENCE = 60.0  # seconds for an answer; a server answers only when it has started
+END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
+
+
+class Down(RuntimeError):
+    """A server does not answer: it has ended, or hangs."""
+
+
+class Child:
+    """A server that takes orders. `command` must run a program with `Orders`; what it prints goes to `log`."""
+
+    def __init__(self, command: Sequence[str], log: Path) -> None:
+        self.command = command
+        self.log = log
+        self.process: subprocess.Popen[bytes] | None = None
+        self.paused = False
+        self.switches = Switches()
+        self._answers: SimpleQueue[bytes] = SimpleQueue()
+        self._numbers = count(1)
+        self._asking, self._writing = threading.Lock(), threading.Lock()
+
+    @property
+    def runs(self) -> bool:
+        """Whether the process is there. It may be paused."""
+        return self.process is not None and self.process.poll() is None
+
+    def start(self) -> None:
+        """Start the process unless it runs, and do not wait. Ctrl-C in a terminal will reach only the parent."""
+        if self.runs:
+            return
+        self.kill()
+        apart: dict[str, Any] = {"process_group": 0}
+        if sys.platform == "win32":
+            apart = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+        with self.log.open("ab") as log:
+            pipe = subprocess.PIPE
+            self.process = subprocess.Popen(self.command, stdin=pipe, stdout=pipe, stderr=log, **apart)
+        self._answers = SimpleQueue()
+        threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()
+        self.tell("switch", *self.switches)
+
+    def tell(self, order: str, *arguments: Any) -> None:
+        """Give an order, and do not wait. It is lost if the server is down."""
+        self._write(0, order, arguments)
+
+    def ask(self, order: str, *arguments: Any) -> Any:
+        """Give an order, and return its result. Raises Down."""
+        with self._asking:
+            number, answers = next(self._numbers), self._answers
+            self._write(number, order, arguments)
+            with suppress(Empty):
+                while self.runs and (line := answers.get(timeout=PATIENCE)):
+                    answered, result = json.loads(line)
+                    if answered == number:  # an earlier one belongs to a call that Ctrl-C has interrupted
+                        return result
+                answers.put(b"")  # for the next caller
+        lines = self.log.read_text(errors="replace").splitlines() if self.log.exists() else []
+        raise Down(f"the server does not answer; the last line of {self.log} is: {lines[-1] if lines else 'missing'}")
+
+    def _write(self, number: int, order: str, arguments: Sequence[Any]) -> None:
+        with self._writing, suppress(OSError, ValueError):  # it has just ended
+            if self.process is not None and self.process.stdin is not None:
+                self.process.stdin.write(f"{json.dumps([number, order, arguments])}\n".encode())
+                self.process.stdin.flush()
+
+    def pause(self) -> None:
+        """Freeze the server. It runs on only until it has read this order."""
+        if self.runs and not self.paused:
+            self.tell("pause")
+            self.paused = True
+
+    def resume(self) -> None:
+        if self.paused:
+            self.tell("resume")
+            self.paused = False
+
+    def stop(self) -> None:
+        """Shut the server down cleanly; kill it if that takes too long."""
+        if self.process is not None:
+            self.tell("stop")
+            with suppress(subprocess.TimeoutExpired):
+                self.process.wait(END_WITHIN)
+        self.kill()
+
+    def kill(self) -> None:
+        """End the server at once, like a power failure."""
+        self.paused = False
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+            with suppress(OSError):  # an order that it has not read
+                if self.process.stdin is not None:
+                    self.process.stdin.close()
+
+
+def _read(pipe: IO[bytes], answers: SimpleQueue[bytes]) -> None:
+    """Pass on each line, and an empty one at the end."""
+    with pipe:
+        for line in pipe:
+            if line.endswith(b"\n"):  # a killed server may leave half a line
+                answers.put(line)
+    answers.put(b"")
