@@ -15,6 +15,7 @@ from consensus_lab.zookeeper.core.acl import Ids
 from consensus_lab.zookeeper.core.acl_cache import AccessList
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.sessions import Session
+from consensus_lab.zookeeper.wire.framing import Gathering
 from consensus_lab.zookeeper.wire.opcodes import NOTIFICATION_XID, SYNC_CONNECTED, EventType, OpCode, Perms
 from consensus_lab.zookeeper.wire.records import Id
 
@@ -108,7 +109,7 @@ class Connection:
         self.session: Session | None = None  # None before the ConnectRequest
         self.timeout = 0  # ms, as negotiated
         self.out: list[bytes] = []
-        self.rest = b""  # the beginning of an incomplete frame
+        self.rest = Gathering()  # the beginning of an incomplete frame
         self.written = self.applied = 0  # the number of its writes, and of those that are answered
         self.followers: deque[Follower] = deque()  # reads that wait for earlier writes
         self.full = False  # `rest` may have complete requests, which wait until earlier ones are answered
