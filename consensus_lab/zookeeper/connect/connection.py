@@ -121,6 +121,10 @@ class Connection:
     def sleep(self, seconds: float) -> Awaitable[None]:
         return asyncio.sleep(seconds)
 
+    def time_limit(self, seconds: float) -> asyncio.Timeout:
+        """For the `timeout` of a recipe, which cannot import asyncio."""
+        return asyncio.timeout(seconds)
+
     async def restart(self) -> None:
         """Begin a session, and wait until a server accepts it. Raises AuthFailedError.
 
