@@ -8,10 +8,14 @@ from __future__ import annotations
 
 from consensus_lab.zookeeper.core.acl import Ids, WrongServer
 from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.large_requests import size_of
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
 from consensus_lab.zookeeper.wire.records import AuthPacket, GetSASLRequest, SetSASLResponse
+
+MOST_IDS, MOST_ID_BYTES = 1000, 2 * 1024 * 1024
+"""The limits for the ids of a client, far above what real ones have. A learner sends them with each forwarded write."""
 
 
 class Identification:
@@ -47,7 +51,8 @@ class Identification:
         except WrongServer:
             connection.close()
             return True
-        if not proven:
+        ids = tuple(dict.fromkeys(connection.ids + proven))
+        if not proven or len(ids) >= MOST_IDS or size_of(ids) > MOST_ID_BYTES:
             return self._refuse(connection, xid, Code.AUTHFAILED)
         self._add(connection, proven)
         connection.reply(xid, 0)

@@ -22,6 +22,9 @@ class Now(NamedTuple):
     """On a monotonic clock, which decides when sessions expire."""
 
 
+LEAST_PACKET_LIMIT = 64 * 1024 * 1024  # bytes; earlier versions, and their logs, may have transactions of this size
+
+
 def default_providers() -> Mapping[str, Provider]:
     """The schemes that are always available."""
     return {"ip": IpProvider(), "digest": DigestProvider()}
@@ -53,6 +56,15 @@ class Settings:
     container_check_interval: int = 60_000  # znode.container.checkIntervalMs
     containers_per_minute: int = 10_000  # znode.container.maxPerMinute
     container_never_used: int = 0  # znode.container.maxNeverUsedIntervalMs; 0: a container may stay empty
+
+    @property
+    def longest_packet(self) -> int:
+        """The most bytes of a transaction, or of a forwarded write, between the servers of an ensemble.
+
+        A transaction may be longer than its request, so Apache's servers allow twice `jute.maxbuffer`, too. See
+        `large_requests` for why that is enough.
+        """
+        return max(LEAST_PACKET_LIMIT, 2 * self.longest_frame)
 
     def session_timeout(self, asked: int) -> int:
         """The timeout that a client gets if it asks for this one."""

@@ -136,14 +136,8 @@ class Loader:
             end = needed + length if length > 0 else needed
             if (needed := end + NODE.size) > size:
                 break
-            content = data[path_end + 4 : end] if length >= 0 else None
-            acl, czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid = NODE.unpack_from(data, end)
-            node = DataNode(content, acl, czxid, ctime, owner)
-            if mzxid != czxid or mtime != ctime or pzxid != czxid:  # else they share two numbers: 100 bytes less
-                node.mzxid, node.mtime, node.pzxid = mzxid, mtime, pzxid
-            node.version, node.cversion, node.aversion = version, cversion, aversion
             try:
-                restore(path, node)
+                restore(path, node_of(data[path_end + 4 : end] if length >= 0 else None, data, end))
             except KeyError:
                 raise self._error(f"has the node {path[:100]} before its parent") from None
             except ValueError:
@@ -153,6 +147,16 @@ class Loader:
 
     def _error(self, fault: str) -> SnapshotError:
         return SnapshotError(self.offset + self._at, f"the snapshot {fault}")
+
+
+def node_of(content: bytes | None, data: bytes, at: int) -> DataNode:
+    """Make a node with this content, and with the ACL and the Stat that begin at `at`."""
+    acl, czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid = NODE.unpack_from(data, at)
+    node = DataNode(content, acl, czxid, ctime, owner)
+    if mzxid != czxid or mtime != ctime or pzxid != czxid:  # else the five share two numbers: 100 bytes less
+        node.mzxid, node.mtime, node.pzxid = mzxid, mtime, pzxid
+    node.version, node.cversion, node.aversion = version, cversion, aversion
+    return node
 
 
 def within(data: bytes, end: int) -> int:

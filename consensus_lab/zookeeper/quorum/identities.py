@@ -8,10 +8,8 @@ from __future__ import annotations
 import struct
 from functools import lru_cache
 
+from consensus_lab.zookeeper.core.identification import MOST_IDS
 from consensus_lab.zookeeper.quorum.errors import PeerError
-
-MOST_IDS = 1000
-"""The maximum number of authenticated identities in a request, far more than real clients have."""
 
 _int = struct.Struct(">i")
 

@@ -175,10 +175,13 @@ class ServerHistory(History):
         else:
             self.unapplied += txns
         if upto > 2 * self._most:
-            forgotten = upto - self._most
-            self.before = self.log[forgotten - 1].zxid
-            del self.log[:forgotten]
-            self.processed -= forgotten
+            self._forget(upto - self._most)
+
+    def _forget(self, count: int) -> None:
+        """Remove the oldest transactions from memory. They are processed."""
+        self.before = self.log[count - 1].zxid
+        del self.log[:count]
+        self.processed -= count
 
     def take_news(self) -> tuple[Txn, ...]:
         """Return the transactions that were committed since the last call.
@@ -196,6 +199,10 @@ class ServerHistory(History):
         """Apply the waiting transactions: they are all committed now, or the whole state is needed."""
         unapplied, self.unapplied = self.unapplied, []
         replay_all(self.application.database, [txn.body for txn in unapplied])
+
+    def settle_soon(self) -> None:
+        """The same, before the process handles its next message."""
+        self.settle()
 
     # -- serving -------------------------------------------------------------------------------------------------------
 
@@ -233,7 +240,7 @@ class ServerHistory(History):
         """Delete all transactions after `zxid`. If the tree contains some of them, reload it from the disk."""
         first_unapplied = self.unapplied[0].zxid if self.unapplied else None
         keep = self._position(zxid, bisect_right)
-        cut = self.log[keep:]
+        cut = self.log[keep:] if zxid >= self.before else []  # else the first that is cut is no longer in memory
         del self.log[keep:]
         self.before = min(self.before, zxid)
         self.processed = min(self.processed, keep)

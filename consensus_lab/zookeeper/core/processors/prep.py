@@ -15,6 +15,7 @@ from consensus_lab.zookeeper.core.change_record import ChangeRecord
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, EphemeralType, ttl_owner, type_of
+from consensus_lab.zookeeper.core.large_requests import fitting, limit_growth
 from consensus_lab.zookeeper.core.requests import Request
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.core.settings import Settings
@@ -96,6 +97,8 @@ class PrepRequestProcessor:
         request.zxid = self.zxid
         type = request.type
         try:
+            if len(request.ids) > 1:  # the first is the client's address, for which "auth" does not stand
+                limit_growth(request.record, request.ids, self._settings.longest_packet // 4)
             request.txn = WAYS[type](self, request, type, request.record)
             request.digest = self.changes.tree_digest
         except KeeperError as error:
@@ -277,7 +280,8 @@ class PrepRequestProcessor:
         for path in paths:
             self._remove(request.zxid, self.changes.get(parent_of(path) or ROOT), path, self.changes.get(path))
         self._sessions.close(request.session_id)
-        return CloseSessionTxn(tuple(paths)) if self._settings.close_session_txn else None
+        named = fitting(paths, self._settings.longest_frame)
+        return CloseSessionTxn(tuple(named)) if self._settings.close_session_txn else None
 
     def ephemerals_of(self, session_id: int) -> dict[str, None]:
         """The ephemeral nodes of a session after all outstanding changes."""

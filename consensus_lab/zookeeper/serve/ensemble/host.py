@@ -5,21 +5,36 @@ it must be loaded from the disk, which may take seconds. Likewise a server may h
 before it serves clients. Until then messages for the process wait, as if one rule took that long. So do its timers:
 they fire after those messages, unless one of them sets the timer again. Otherwise a follower that was paused for longer
 than initLimit would take its leader for silent. The server itself still answers operators.
+
+A quorum may be quicker than this server's disk, and what waits for the disk is in memory. So a learner asks
+`when_written` from time to time, and reads nothing from its leader meanwhile. A leader's new writes wait here while its
+own disk is far behind. Its clients are then held up by the limit of outstanding requests.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
 from consensus_lab.net.clock import Ring
 from consensus_lab.net.events import Event, Noted
 from consensus_lab.net.host import Host
+from consensus_lab.zookeeper.quorum.batches import Prepared
+from consensus_lab.zookeeper.quorum.pacing import DiskStalled
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.errors import ServeError
 
 SOON = 0.1  # seconds from the end of a pause until the timers fire that were due meanwhile
+MOST_UNWRITTEN = 32 * 1024 * 1024  # bytes that a leader proposes while its own disk lacks what it proposed before them
+
+
+class Mark(NamedTuple):
+    """A place among the messages for the process. `then` is called when the records up to there are durable."""
+
+    then: Callable[[], None]
 
 
 class QuorumHost(Host):
@@ -29,6 +44,69 @@ class QuorumHost(Host):
     reason = ""  # what the process has noted last, such as why it closes a connection
     _held: list[tuple[Address, Any]] | None = None
     _due: tuple[Any, ...] = ()  # timers whose time was over during the pause
+
+    def __init__(self, *parts: Any) -> None:
+        super().__init__(*parts)
+        self._marks: deque[tuple[int, Callable[[], None]]] = deque()  # how many records must be durable for each call
+        self._proposed = 0  # bytes since the last mark
+        self._is_marked = False  # whether the disk has yet to reach that mark
+        self._postponed: list[Prepared] = []
+        self._stalling: asyncio.TimerHandle | None = None
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the process is not paused, and all its records are durable."""
+        return self._held is None and self.node.synced == self.node.written
+
+    # -- a slow disk ---------------------------------------------------------------------------------------------------
+
+    def when_written(self, then: Callable[[], None]) -> None:
+        """Call `then` when the process has handled all messages so far, and what it wrote for them is durable."""
+        self.deliver(self.me, Mark(then))
+
+    def _mark(self, then: Callable[[], None]) -> None:
+        self._marks.append((self.node.written, then))
+        self._pass_marks()
+
+    def _pass_marks(self) -> None:
+        while self._marks and self._marks[0][0] <= self.node.synced:
+            self._loop.call_soon(self._marks.popleft()[1])
+
+    def _written(self, count: int, error: BaseException | None) -> None:
+        super()._written(count, error)
+        self._pass_marks()
+
+    def _admits(self, prepared: Prepared) -> bool:
+        """Return whether a leader may propose these writes now. Otherwise they are postponed."""
+        if self._proposed > MOST_UNWRITTEN:
+            if self._is_marked:
+                if not self._postponed:
+                    settings = self._peer.settings
+                    patience = settings.sync_limit * settings.tick_time
+                    self._stalling = self._loop.call_later(patience, self.deliver, self.me, DiskStalled())
+                self._postponed.append(prepared)
+                return False
+            self._proposed, self._is_marked = 0, True
+            self._mark(self._propose_on)
+        self._proposed += sum([len(txn.body) for txn in prepared.txns])
+        return True
+
+    def _propose_on(self) -> None:
+        self._is_marked = False
+        self._put_first([(self.me, prepared) for prepared in self._take_postponed()])
+
+    def _take_postponed(self) -> list[Prepared]:
+        if self._stalling is not None:
+            self._stalling.cancel()
+        postponed, self._postponed = self._postponed, []
+        return postponed
+
+    @property
+    def _peer(self) -> QuorumPeer:
+        assert isinstance(self.node.process, QuorumPeer)
+        return self.node.process
+
+    # -- pauses --------------------------------------------------------------------------------------------------------
 
     def hold_for(self, work: Callable[[], Any], done: Callable[[Any], None]) -> None:
         """Run `work` in the thread that writes to the disk, after all earlier writes.
@@ -66,8 +144,11 @@ class QuorumHost(Host):
         due, self._due = self._due, ()
         for timer in due:
             self._clock.arm(self.me, timer, SOON, SOON)
-        self._inbox[:0] = held
-        if held and not self._turn_is_due:
+        self._put_first(held)
+
+    def _put_first(self, messages: list[tuple[Address, Any]]) -> None:
+        self._inbox[:0] = messages
+        if messages and not self._turn_is_due:
             self._turn_is_due = True
             self._loop.call_soon(self._turn)
 
@@ -91,9 +172,13 @@ class QuorumHost(Host):
             self._due = *self._due, ring.timer
 
     def _step(self, sender: Address, message: Any, now: float) -> None:
-        if self._held is None:
+        if self._held is not None:
+            self._held.append((sender, message))
+        elif type(message) is Mark:
+            self._mark(message.then)
+        elif type(message) is not Prepared or self._admits(message):
             super()._step(sender, message, now)
+            if self._postponed and not self._peer.history.serving:
+                self._take_postponed()  # their zxids belong to an epoch that is over
             for look in self.after_step:
                 look()
-        else:
-            self._held.append((sender, message))

@@ -6,9 +6,10 @@ import asyncio
 import logging
 from collections.abc import Iterator, Sequence
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.protocols.zab.messages import ZERO, Snapshot, Txn, Zxid
+from consensus_lab.protocols.zab.messages import ZERO, Snapshot, Txn, ZabState, Zxid
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 LOG = logging.getLogger("consensus_lab.serve")
 FROM_DISK = 20_000  # transactions that a learner may be sent from the log files; if it lacks more, it gets a snapshot
 AT_ONCE = 500  # transactions that are applied, or old nodes that are freed, in one turn of the event loop
+MOST_RECENT = 16 * 1024 * 1024  # bytes of processed transactions in memory; beyond that, half of them are kept
+SPARE_NODES, SPARE_BYTES = 50_000, 32 * 1024 * 1024  # a tree up to this size stays while a leader sends another
 
 
 async def discard(tree: DataTree) -> None:
@@ -74,6 +77,25 @@ class LiveHistory(ServerHistory):
         super().__init__(*facts)
         self.received = self.base.zxid  # the last snapshot from a leader
         self.ahead: dict[Zxid, Sequence[Txn]] = {}  # see `read_ahead`: by the last zxid of a learner
+        self._recent_bytes = sum(len(txn.body) for txn in self.log)  # of the processed ones in `log`, or more
+        self._discarding: asyncio.Task[None] | None = None  # not None: the tree has made room for a leader's
+
+    @property
+    def folder(self) -> Path:
+        return self.application._member.folder.snapshot_dir
+
+    def _process(self, upto: int) -> None:
+        """Also limit the bytes in memory: a thousand transactions may have a gigabyte. The last one always stays."""
+        self._recent_bytes += sum([len(txn.body) for txn in self.log[self.processed : upto]])
+        super()._process(upto)
+        if self._recent_bytes > MOST_RECENT and self.processed:
+            first = self.processed - 1
+            self._recent_bytes = len(self.log[first].body)
+            while first and self._recent_bytes + len(self.log[first - 1].body) <= MOST_RECENT // 2:
+                first -= 1
+                self._recent_bytes += len(self.log[first].body)
+            if first:
+                self._forget(first)
 
     def append(self, txn: Txn) -> None:
         self.refuse_gap(txn.zxid)
@@ -95,9 +117,9 @@ class LiveHistory(ServerHistory):
     def logged_before(self, first: Zxid, known: Zxid = ZERO) -> Sequence[Txn]:
         """Return the transactions that a learner lacks, from memory and from the log files.
 
-        Return nothing if a snapshot is quicker: for an empty server, or one that lacks too much. A committed
-        transaction may not be in the files yet, because a quorum of other servers was quicker. Then the files end
-        before the transactions in memory begin, and cannot be used either.
+        Return nothing if a snapshot is quicker: for an empty server, or one that lacks too many transactions or too
+        many bytes. A committed transaction may not be in the files yet, because a quorum of other servers was quicker.
+        Then the files end before the transactions in memory begin, and cannot be used either.
         """
         remembered = super().logged_before(first)
         if remembered and remembered[0].zxid <= known:
@@ -114,9 +136,9 @@ class LiveHistory(ServerHistory):
     def _older(self, known: Zxid) -> Sequence[Txn]:
         """Return the transactions in the files from `known` on. Read only those that were not read ahead."""
         ahead = self.ahead.get(known)
-        if not ahead:
+        if ahead is None:
             return self.read_files(self.oldest_in_memory(), known)
-        if ahead[-1].zxid == self.before:
+        if not ahead or ahead[-1].zxid == self.before:
             return ahead
         rest = self.read_files(self.oldest_in_memory(), ahead[-1].zxid)
         return (*ahead, *rest[1:]) if rest and rest[0] == ahead[-1] else ()
@@ -137,11 +159,16 @@ class LiveHistory(ServerHistory):
 
     def serve(self, *, leading: bool, observing: bool) -> None:
         """Start to serve clients in this server's new role, after all waiting transactions are applied."""
+        if self._discarding is not None:
+            raise DamagedError("the leader has begun to send its tree, and has not named its epoch after that")
         begin = partial(super().serve, leading=leading, observing=observing)
         if len(self.unapplied) > AT_ONCE:
             self.application._member.host.hold_through(self._settle_in_parts(), begin)
         else:
             begin()
+
+    def settle_soon(self) -> None:
+        self.application._member.host.hold_through(self._settle_in_parts(), lambda: None)
 
     def _settle_in_parts(self) -> Iterator[None]:
         """Apply the waiting transactions, a part at each step."""
@@ -150,9 +177,20 @@ class LiveHistory(ServerHistory):
             replay_all(self.application.database, [txn.body for txn in part])
             yield
 
+    def make_room(self) -> None:
+        """Free a large tree, because the leader has begun to send its own: two would take twice the memory.
+
+        If the leader is lost before its tree is installed, `fast_forward` loads the old one from the disk, as Apache's
+        server does. So the tree stays unless the disk has all of it.
+        """
+        member, tree = self.application._member, self.application.database.tree
+        is_large = len(tree.nodes) > SPARE_NODES or tree.data_size > SPARE_BYTES
+        if is_large and member.process.zab_state is ZabState.SYNCHRONIZATION and member.host.is_idle:
+            self.unapplied, self._discarding = [], asyncio.create_task(discard(tree))
+
     def install(self, snapshot: Snapshot) -> None:
         super().install(snapshot)
-        self.received = snapshot.zxid
+        self.received, self._discarding = snapshot.zxid, None
 
     def fast_forward(self) -> None:
         """Process the whole log, and look how far it can be cut now: old snapshots may have been deleted.
@@ -161,3 +199,6 @@ class LiveHistory(ServerHistory):
         """
         super().fast_forward()
         self.base = Snapshot(max(self.received, oldest_state(self.application._member.folder)), None)
+        if self._discarding is not None:
+            self.unapplied, self._discarding = [], None
+            self.application.reload(self.base, self.log, self.last_processed)

@@ -12,6 +12,7 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import Protocol
 
 from consensus_lab.protocols.zab.messages import Txn, Zxid
@@ -24,6 +25,10 @@ class Readable(Protocol):
     """A history whose older part is in files."""
 
     ahead: dict[Zxid, Sequence[Txn]]
+
+    @property
+    def folder(self) -> Path:
+        """The folder of the snapshots, where temporary files may be made."""
 
     def needs_files(self, known: Zxid) -> bool:
         """Return whether the files are needed for a learner whose last transaction is `known`."""
