@@ -30,6 +30,7 @@ from consensus_lab.protocols.zab.messages import (
 from consensus_lab.zookeeper.quorum.messages import NoQuorum, Refused, Requests, StillComing
 from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
+from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
 from consensus_lab.zookeeper.quorum.reconfig import ReconfigBatchPeer
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
 
@@ -101,6 +102,11 @@ class QuorumPeer(ReconfigBatchPeer):
             if handler.stage is Stage.SYNCED and handler.deadline < self.tick:
                 self.drop(learner, f"{learner} is silent", ctx)
         super().look_around(tick, ctx)
+
+    @upon(DiskStalled, when=State.LEADING)
+    def leave_to_others(self, stalled: DiskStalled, ctx: Context) -> None:
+        """Stop leading, so that a server with a working disk can."""
+        self.give_up("its own disk has been far behind for syncLimit", ctx)
 
     @upon(REQUEST, when=State.LEADING)
     def take_request(self, request: REQUEST, ctx: Context) -> None:
@@ -203,6 +209,24 @@ class QuorumPeer(ReconfigBatchPeer):
         """Restart the timeout for the leader while a large snapshot, or a long history, arrives."""
         if self.connected:
             self.await_leader(self.settings.init_limit, ctx)
+
+    @upon(WriteSoFar, when=LEARNING)
+    def write_so_far(self, much: WriteSoFar, ctx: Context) -> None:
+        """Log and apply the part of a long history that has come as committed, so that it can leave the memory.
+
+        This does earlier what NEWLEADER or UPTODATE would do. The epoch is still written after the whole history, and
+        NEWLEADER is acknowledged after both. If the leader is lost before, the disk is as after a crash between them.
+        """
+        if self.zab_state is not ZabState.SYNCHRONIZATION or not self.to_commit:
+            return
+        if much.in_epoch:
+            count = len(self.to_commit)
+            self.not_logged, outstanding = self.not_logged[:count], self.not_logged[count:]
+            self.take_over_the_rest(ctx)
+            self.not_logged = outstanding
+        else:
+            self.persist_history(ctx)
+        self.history.settle_soon()
 
     # -- a follower that has observers ---------------------------------------------------------------------------------
 

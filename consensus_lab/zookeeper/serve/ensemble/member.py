@@ -69,7 +69,6 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 LOG = logging.getLogger("consensus_lab.serve")
 COMMIT_LOG_COUNT = 500  # transactions in memory for learners
-LONGEST_PACKET = 64 * 1024 * 1024  # bytes: a transaction that closes a session names all its ephemeral nodes
 
 
 class Member(Standalone):
@@ -136,7 +135,7 @@ class Member(Standalone):
         self.bus = bus = QuorumBus(
             ensemble.sid,
             self.known,
-            LONGEST_PACKET,
+            self.own_settings().longest_packet,
             lambda: process.state is State.LEADING,
             self._make_room,
             Listening.at(ensemble.me.places, self.settings.election_bind_retry, everywhere=ensemble.listen_everywhere),
@@ -201,7 +200,9 @@ class Member(Standalone):
         await asyncio.wait([self._running])
 
     def _make_room(self) -> Received:
-        return Received(self.folder, self._new_tree(), LONGEST_PACKET)
+        assert isinstance(self.process.history, LiveHistory)
+        self.process.history.make_room()
+        return Received(self.folder, self._new_tree(), self.bus.longest)
 
     # -- roles ---------------------------------------------------------------------------------------------------------
 

@@ -19,7 +19,7 @@ from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
 from consensus_lab.zookeeper.quorum.packets import PacketReader, packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.quorum_port import in_pieces
+from consensus_lab.zookeeper.serve.ensemble.backlog import AT_ONCE, in_pieces
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import lead, lead_until_it_serves, playing
 from tests.zookeeper.serve.ensemble.test_files import leader, txn
@@ -59,7 +59,7 @@ def test_and_writes_it_in_pieces() -> None:
         async for piece in in_pieces(txns):
             (missed,) = reader.feed(piece)
             assert isinstance(missed, Missed)
-            assert len(missed.txns) <= quorum_port.AT_ONCE
+            assert len(missed.txns) <= AT_ONCE
             assert turns.count > last
             last = turns.count
             proposed += missed.txns
