@@ -19,6 +19,7 @@ from consensus_lab.zookeeper.client.errors import (
     ConnectionClosedError,
     ConnectionLoss,
     InvalidACLError,
+    MarshallingError,
     NoAuthError,
     NoChildrenForEphemeralsError,
     NodeExistsError,
@@ -30,6 +31,15 @@ from consensus_lab.zookeeper.client.errors import (
     SessionExpiredError,
     ZookeeperError,
 )
+from consensus_lab.zookeeper.client.security import (
+    ANYONE_ID_UNSAFE,
+    AUTH_IDS,
+    CREATOR_ALL_ACL,
+    Permissions,
+    make_acl,
+    make_digest_acl,
+    make_digest_acl_credential,
+)
 from consensus_lab.zookeeper.client.states import EventType, KazooState, KeeperState, WatchedEvent, ZnodeStat
 from consensus_lab.zookeeper.client.transaction import Transaction
 from consensus_lab.zookeeper.client.watcher import Watcher
@@ -39,6 +49,9 @@ from consensus_lab.zookeeper.wire.records import ACL, Id
 
 __all__ = [
     "ACL",
+    "ANYONE_ID_UNSAFE",
+    "AUTH_IDS",
+    "CREATOR_ALL_ACL",
     "OPEN_ACL_UNSAFE",
     "READ_ACL_UNSAFE",
     "AddWatchMode",
@@ -53,12 +66,14 @@ __all__ = [
     "InvalidACLError",
     "KazooState",
     "KeeperState",
+    "MarshallingError",
     "NoAuthError",
     "NoChildrenForEphemeralsError",
     "NoNodeError",
     "NoWatcherError",
     "NodeExistsError",
     "NotEmptyError",
+    "Permissions",
     "Perms",
     "RolledBackError",
     "RuntimeInconsistency",
@@ -73,5 +88,8 @@ __all__ = [
     "again",
     "enter",
     "leave",
+    "make_acl",
+    "make_digest_acl",
+    "make_digest_acl_credential",
     "write",
 ]

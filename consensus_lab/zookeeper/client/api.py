@@ -9,11 +9,13 @@ A request is sent when the method is called. `await` returns the answer. So seve
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, overload
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.zookeeper.client import operations
+from consensus_lab.zookeeper.client import arguments, operations
 from consensus_lab.zookeeper.client.administration import Administration
+from consensus_lab.zookeeper.client.arguments import AnyACL
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn, Host
 from consensus_lab.zookeeper.client.errors import (
     ConnectionLoss,
@@ -33,7 +35,8 @@ from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.client.watcher import Watcher
 from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode, CreateMode, WatcherType
 from consensus_lab.zookeeper.wire.paths import ROOT, ancestors
-from consensus_lab.zookeeper.wire.records import ACL
+
+Listener = Callable[[KazooState], object]
 
 
 class Surroundings(Host, Protocol):
@@ -61,6 +64,7 @@ class ZooKeeper(Administration):
     def __init__(self, cnxn: ClientCnxn, send_thread: SendThread, host: Surroundings) -> None:
         super().__init__(cnxn, send_thread, host)
         self._host: Surroundings = host
+        self._listeners: dict[Listener, Watching] = {}  # each with the default watcher that calls it
 
     # -- nodes -------------------------------------------------------------------------------------------------------
 
@@ -68,8 +72,8 @@ class ZooKeeper(Administration):
     def create(
         self,
         path: str,
-        value: bytes = ...,
-        acl: Sequence[ACL] | None = ...,
+        value: bytes | None = ...,
+        acl: Sequence[AnyACL] | None = ...,
         ephemeral: bool = ...,
         sequence: bool = ...,
         makepath: bool = ...,
@@ -79,8 +83,8 @@ class ZooKeeper(Administration):
     def create(
         self,
         path: str,
-        value: bytes = ...,
-        acl: Sequence[ACL] | None = ...,
+        value: bytes | None = ...,
+        acl: Sequence[AnyACL] | None = ...,
         ephemeral: bool = ...,
         sequence: bool = ...,
         makepath: bool = ...,
@@ -90,8 +94,8 @@ class ZooKeeper(Administration):
     def create(
         self,
         path: str,
-        value: bytes = b"",
-        acl: Sequence[ACL] | None = None,
+        value: bytes | None = b"",
+        acl: Sequence[AnyACL] | None = None,
         ephemeral: bool = False,
         sequence: bool = False,
         makepath: bool = False,
@@ -101,16 +105,16 @@ class ZooKeeper(Administration):
         is deleted when the session ends. `makepath` also creates missing parents; `include_data` also returns the
         node's stat.
         """
-        mode = CreateMode(ephemeral + 2 * sequence)
-        if makepath:
-            return self._create_below(path, value, acl, mode, include_data)
+        mode = arguments.mode(ephemeral, sequence)
+        if makepath and arguments.flag("makepath", makepath):
+            return self._create_below(self._own(path, sequence), value, acl, mode, include_data)
         return self.create_node(path, value, acl, mode, include_data)
 
     def create_node(
         self,
         path: str,
-        value: bytes,
-        acl: Sequence[ACL] | None,
+        value: bytes | None,
+        acl: Sequence[AnyACL] | None,
         mode: CreateMode,
         include_data: bool = False,
         ttl: int | None = None,
@@ -119,13 +123,18 @@ class ZooKeeper(Administration):
         has no children and was not changed for this number of ms.
         """
         real = self._real(path, sequence=mode in SEQUENTIAL_MODES)
+        value, access = arguments.data(value), self._access(acl)
         if ttl is not None:
-            packet = operations.create_ttl(real, _bytes(value), acl, mode, ttl, with_stat=include_data)
+            packet = operations.create_ttl(real, value, access, mode, ttl, with_stat=include_data)
         else:
-            packet = operations.create(real, _bytes(value), acl, mode, with_stat=include_data)
+            packet = operations.create(real, value, access, mode, with_stat=include_data)
         if self.cnxn.chroot:
             packet.read = self._without_chroot(packet.read, include_data)
         return self._submit(packet)
+
+    def _own(self, path: str, sequence: bool = False) -> str:
+        """The valid form of a path, without the chroot."""
+        return self._real(path, sequence=sequence)[len(self.cnxn.chroot) :] or ROOT
 
     def _without_chroot(self, read: Read, has_stat: bool = False) -> Read:
         def shorter(data: bytes, at: int, end: int) -> Any:
@@ -137,7 +146,7 @@ class ZooKeeper(Administration):
         return shorter
 
     async def _create_below(
-        self, path: str, value: bytes, acl: Sequence[ACL] | None, mode: CreateMode, include_data: bool
+        self, path: str, value: bytes | None, acl: Sequence[AnyACL] | None, mode: CreateMode, include_data: bool
     ) -> Any:
         while True:
             try:
@@ -145,13 +154,14 @@ class ZooKeeper(Administration):
             except NoNodeError:
                 await self.ensure_path(next(ancestors(path), ROOT), acl)
 
-    async def ensure_path(self, path: str, acl: Sequence[ACL] | None = None) -> str:
+    async def ensure_path(self, path: str, acl: Sequence[AnyACL] | None = None) -> str:
         """Create a node and its parents, unless they exist. Returns its path.
 
         It begins at the node and goes up only as far as nodes are missing, so it needs no right further up. A server
         checks the right to create before it looks for the node: after a refusal, the node may exist all the same.
         """
-        if self._real(path) == ROOT:
+        path = self._own(path)
+        if path == ROOT and not self.cnxn.chroot:
             return path
         try:
             await self.create(path, acl=acl, makepath=path != ROOT)  # a missing chroot is made, but nothing above it
@@ -170,16 +180,20 @@ class ZooKeeper(Administration):
         """The node's data and stat. The watch gets an event when it is changed or deleted."""
         return self._submit(operations.get_data(self._real(path), self._armed(watch)))
 
-    def set(self, path: str, value: bytes, version: int = -1) -> Awaitable[ZnodeStat]:
+    def set(self, path: str, value: bytes | None, version: int = -1) -> Awaitable[ZnodeStat]:
         """Write a node's data if it has this version. -1 means any version."""
-        return self._submit(operations.set_data(self._real(path), _bytes(value), version))
+        return self._submit(operations.set_data(self._real(path), arguments.data(value), arguments.version(version)))
 
     def delete(self, path: str, version: int = -1, recursive: bool = False) -> Awaitable[bool]:
         """Delete a node, if it has this version. `recursive`: and all below it. The root cannot be deleted."""
-        if recursive:
-            return self._delete_below(path)
-        real = path if path == ROOT else self._real(path)  # the server refuses its own root, but not that of a chroot
-        return self._submit(operations.delete(real, version))
+        if recursive and arguments.flag("recursive", recursive):
+            if path == "":
+                raise ValueError("an empty path would delete the whole tree: write '/' if you mean that")
+            return self._delete_below(self._own(path))
+        real = self._real(path)
+        if real == self.cnxn.chroot:
+            real = ROOT  # the server refuses its own root, but not that of a chroot
+        return self._submit(operations.delete(real, arguments.version(version)))
 
     async def _delete_below(self, path: str) -> bool:
         while True:
@@ -204,7 +218,7 @@ class ZooKeeper(Administration):
     ) -> Awaitable[tuple[list[str], ZnodeStat]]: ...
     def get_children(self, path: str, watch: Watching | None = None, include_data: bool = False) -> Awaitable[Any]:
         """The names of the children, in no order. The watch gets an event when one is created or deleted."""
-        ask = operations.get_children2 if include_data else operations.get_children
+        ask = operations.get_children2 if arguments.flag("include_data", include_data) else operations.get_children
         return self._submit(ask(self._real(path), self._armed(watch)))
 
     def sync(self, path: str) -> Awaitable[str]:
@@ -215,12 +229,13 @@ class ZooKeeper(Administration):
 
     def transaction(self) -> Transaction:
         """Several writes that are done together or not at all."""
-        return Transaction(self._submit, self._real, self.cnxn.chroot)
+        return Transaction(self._submit, self._real, self.cnxn.chroot, self._access)
 
     # -- watches -----------------------------------------------------------------------------------------------------
 
     def add_watch(self, path: str, watch: Watching, mode: AddWatchMode) -> Awaitable[None]:
         """Watch a node always, or all below it, too. The watch is called for each change."""
+        self._check_function(watch)
         return self._submit(operations.add_watch(self._real(path), mode, watch))
 
     async def remove_all_watches(
@@ -247,7 +262,15 @@ class ZooKeeper(Administration):
     def _armed(self, watch: Watching | None) -> Watching | None:
         if isinstance(watch, Watcher):
             watch.arm(self._host.future)
+        elif watch is not None:
+            self._check_function(watch)
         return watch
+
+    def _check_function(self, function: object) -> None:
+        if not callable(function):
+            raise TypeError(f"a watch is a Watcher() or a function of one event, not {cited(repr(function))}")
+        if self.cnxn.event_thread.run_later is None and iscoroutinefunction(function):
+            raise TypeError("a simulated client runs one coroutine only: write a plain `def`, or await a Watcher()")
 
     # -- the connection ----------------------------------------------------------------------------------------------
 
@@ -294,16 +317,27 @@ class ZooKeeper(Administration):
         """The number of requests of this client, without pings."""
         return self._send_thread.xid
 
-    def add_listener(self, listener: Callable[[KazooState], object]) -> None:
-        """Call a function for every change of `state`."""
+    def add_listener(self, listener: Listener) -> Listener:
+        """Call a function for every change of `state`, until it returns True. This also works as a decorator."""
+        self._check_function(listener)
         told = [self.state]
 
         def tell(event: WatchedEvent) -> None:
             if self.state is not told[0]:
                 told[0] = self.state
-                listener(self.state)
+                self._tell(listener, self.state)
 
-        self.cnxn.event_thread.default_watchers[tell] = None
+        self.cnxn.event_thread.default_watchers[self._listeners.setdefault(listener, tell)] = None
+        return listener
+
+    def _tell(self, listener: Listener, state: KazooState) -> None:
+        if listener(state) is True:
+            self.remove_listener(listener)
+
+    def remove_listener(self, listener: Listener) -> None:
+        """Stop calling a function that was given to `add_listener`."""
+        if listener in self._listeners:
+            del self.cnxn.event_thread.default_watchers[self._listeners.pop(listener)]
 
     def state_change(self) -> Watcher:
         """A watcher that fires when the connection changes next: it is lost, or it is there again."""
@@ -352,9 +386,3 @@ async def again(call: Callable[..., Awaitable[Any]], *given: Any, **named: Any) 
             return await call(*given, **named)
         except ConnectionLoss:
             pass
-
-
-def _bytes(value: bytes) -> bytes:
-    if not isinstance(value, bytes):
-        raise TypeError(f"a node's data is bytes, such as b'text' or text.encode(), not {cited(repr(value))}")
-    return value

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Iterable
-from typing import NamedTuple
+from collections.abc import Callable, Coroutine, Iterable
+from typing import Any, NamedTuple
 
 from consensus_lab.zookeeper.client.states import WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import Watching
@@ -23,11 +23,16 @@ class WatcherSetEvent(NamedTuple):
 
 
 class EventThread:
-    """`default_watchers` hear of every change of the connection."""
+    """`default_watchers` hear of every change of the connection.
+
+    A watcher that is an `async def` returns a coroutine. `run_later` takes it, where there is an event loop.
+    """
 
     def __init__(self) -> None:
         self.waiting_events: deque[WatcherSetEvent] = deque()
         self.default_watchers: dict[Watching, None] = {}
+        self.run_later: Callable[[Coroutine[Any, Any, object]], None] | None = None
+        self.logger = logging.getLogger(__name__)
 
     def queue_event(self, event: WatchedEvent, watchers: Iterable[Watching]) -> None:
         """Add an event to the end of the queue."""
@@ -39,6 +44,8 @@ class EventThread:
             watchers, event = self.waiting_events.popleft()
             for watcher in watchers:
                 try:
-                    watcher(event)
+                    rest = watcher(event)
+                    if rest is not None and self.run_later is not None and isinstance(rest, Coroutine):
+                        self.run_later(rest)
                 except Exception:
-                    logging.getLogger(__name__).exception("a watcher failed for the event %s", event)
+                    self.logger.exception("a watcher failed for the event %s", event)

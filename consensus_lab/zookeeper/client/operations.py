@@ -8,6 +8,7 @@ import struct
 from collections.abc import Sequence
 
 from consensus_lab.zookeeper.client.packet import Packet, Read
+from consensus_lab.zookeeper.client.security import Entry
 from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.client.watch_manager import Watching, WatchKind
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
@@ -36,6 +37,8 @@ from consensus_lab.zookeeper.wire.records import (
 
 INT = struct.Struct(">i")
 STAT = struct.Struct(">qqqqiiiqiiq")
+NULL = INT.pack(-1)
+"""Stands for the length of data that is null."""
 PATH_AND_WATCH = Layouts(">i{}s?")
 PATH_AND_VERSION = Layouts(">i{}si")
 OPEN_ACL = encode(CreateRequest("", b"", OPEN_ACL_UNSAFE, 0))[8:-4]
@@ -51,10 +54,16 @@ def read_stat(data: bytes, at: int, end: int) -> ZnodeStat:
 
 
 def read_data(data: bytes, at: int, end: int) -> tuple[bytes, ZnodeStat]:
-    """The answer to getData. Data that is null reads as none."""
+    """The answer to getData. Data that is null reads as empty."""
     (length,) = INT.unpack_from(data, at)
     middle = at + 4 + max(length, 0)
     return data[at + 4 : middle], ZnodeStat._make(STAT.unpack_from(data, middle))
+
+
+def read_data_or_null(data: bytes, at: int, end: int) -> tuple[bytes | None, ZnodeStat]:
+    """The same, but data that is null reads as None."""
+    value, stat = read_data(data, at, end)
+    return None if data[at : at + 4] == NULL else value, stat
 
 
 def read_path(data: bytes, at: int, end: int) -> str:
@@ -92,13 +101,15 @@ def read_children(data: bytes, at: int, end: int) -> list[str]:
 # -- the calls -------------------------------------------------------------------------------------------------------
 
 
-def create(path: str, value: bytes, acl: Sequence[ACL] | None, mode: CreateMode, *, with_stat: bool = False) -> Packet:
+def create(
+    path: str, value: bytes | None, acl: Sequence[ACL] | None, mode: CreateMode, *, with_stat: bool = False
+) -> Packet:
     """Create a node of any kind but those with a time to live."""
-    if acl is None:
+    if acl is None and value is not None:
         name = utf8(path)
         body = b"".join((INT.pack(len(name)), name, INT.pack(len(value)), value, OPEN_ACL, INT.pack(mode)))
     else:
-        body = encode(CreateRequest(path, value, tuple(acl), mode))
+        body = encode(CreateRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode))
     if mode is CreateMode.CONTAINER:
         return Packet(OpCode.create_container, body, read_path_and_stat if with_stat else _path_only, path)
     if with_stat:
@@ -107,7 +118,7 @@ def create(path: str, value: bytes, acl: Sequence[ACL] | None, mode: CreateMode,
 
 
 def create_ttl(
-    path: str, value: bytes, acl: Sequence[ACL] | None, mode: CreateMode, ttl: int, *, with_stat: bool = False
+    path: str, value: bytes | None, acl: Sequence[ACL] | None, mode: CreateMode, ttl: int, *, with_stat: bool = False
 ) -> Packet:
     """Create a node that is deleted when it has no children and was not changed for `ttl` ms."""
     record = CreateTTLRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode, ttl)
@@ -127,9 +138,9 @@ def _done(data: bytes, at: int, end: int) -> bool:
     return True
 
 
-def set_data(path: str, value: bytes, version: int) -> Packet:
-    name = utf8(path)
-    body = b"".join((INT.pack(len(name)), name, INT.pack(len(value)), value, INT.pack(version)))
+def set_data(path: str, value: bytes | None, version: int) -> Packet:
+    name, length = utf8(path), NULL if value is None else INT.pack(len(value))
+    body = b"".join((INT.pack(len(name)), name, length, value or b"", INT.pack(version)))
     return Packet(OpCode.set_data, body, read_stat, path)
 
 
@@ -167,7 +178,7 @@ def get_acl(path: str) -> Packet:
 
 def _read_acl(data: bytes, at: int, end: int) -> tuple[list[ACL], ZnodeStat]:
     found = decode(GetACLResponse, data, at)
-    return list(found.acl or ()), stat_of(found.stat)
+    return [Entry(each.perms, each.id) for each in found.acl or ()], stat_of(found.stat)
 
 
 def set_acl(path: str, acl: tuple[ACL, ...], version: int) -> Packet:

@@ -17,7 +17,7 @@ from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState, Watc
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH, framed
+from consensus_lab.zookeeper.wire.framing import LENGTH, Gathering, framed
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
@@ -59,8 +59,10 @@ class SendThread:
         self.xid = 0  # of the last request
         self.events = 0  # heard so far
         self.last_heard = self.last_sent = 0.0
+        self.longest_answered = 0  # bytes of a request: the servers' limit is at least this
+        self.unanswered_watches = 0  # the SetWatches of this connection that have no answer yet
         self._first: list[bytes] = []  # frames that are sent on a new connection before any request
-        self._rest = b""  # of a frame that is not whole yet
+        self._rest = Gathering()  # of a frame that is not whole yet
         self._greeted = False  # whether the server has answered the greeting
         self._proving: deque[AuthInfo] = deque()  # sent on this connection, and not answered yet
         self._exchange: DigestMd5Client | None = None  # while the client proves who it is, by SASL
@@ -81,8 +83,9 @@ class SendThread:
         """
         cnxn = self.cnxn
         session = cnxn.session if cnxn.has_found_writer else ClientSession(cnxn.wished_timeout)
-        self._rest, self._first, self._greeted, self._exchange = b"", [], False, None
+        self._rest, self._first, self._greeted, self._exchange = Gathering(), [], False, None
         self.last_heard = self.last_sent = now
+        self.unanswered_watches = 0
         request = ConnectRequest(0, cnxn.last_zxid, cnxn.wished_timeout, session.id, session.password, cnxn.read_only)
         return framed(encode(request))
 
@@ -122,6 +125,7 @@ class SendThread:
             else:
                 type, record = OpCode.set_watches, encode(SetWatches(seen, *once))
             frames.append(HEAD.pack(8 + len(record), SET_WATCHES_XID, type) + record)
+        self.unanswered_watches = len(frames)
         return frames
 
     # -- who the client is -------------------------------------------------------------------------------------------
@@ -198,8 +202,7 @@ class SendThread:
         Raises WrongReply, or JuteError for invalid data.
         """
         self.last_heard = now
-        if self._rest:
-            data = self._rest + data
+        data = self._rest.add(data)
         at, end = 0, len(data)
         while end - at >= 4:
             (length,) = LENGTH.unpack_from(data, at)
@@ -213,7 +216,8 @@ class SendThread:
             else:
                 self._hear_greeting(decode(ConnectResponse, data, at + 4))
             at = stop
-        self._rest = data[at:]
+        if at < end:
+            self._rest.keep_frames(data[at:], LONGEST_ANSWER)
 
     def _hear(self, data: bytes, at: int, stop: int) -> None:
         _, xid, zxid, error = REPLY.unpack_from(data, at)
@@ -226,9 +230,13 @@ class SendThread:
             self._hear_event(decode(WatcherEvent, data, at))
         elif xid == AUTH_XID:
             self._hear_auth(error)
+        elif xid == SET_WATCHES_XID:
+            self.unanswered_watches -= 1
 
     def _hear_reply(self, xid: int, zxid: int, error: int, data: bytes, at: int, stop: int) -> None:
         packet = self.cnxn.answered(xid)
+        if len(packet.body) > self.longest_answered:
+            self.longest_answered = len(packet.body)
         if zxid > 0:
             self.cnxn.last_zxid = zxid
         try:

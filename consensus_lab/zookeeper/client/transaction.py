@@ -11,50 +11,60 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from consensus_lab.zookeeper.client import operations
+from consensus_lab.zookeeper.client import arguments, operations
+from consensus_lab.zookeeper.client.arguments import AnyACL, AsyncOnly
 from consensus_lab.zookeeper.client.errors import error_for
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.wire.jute import InputArchive, encode
-from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ACL, CheckVersionRequest, ErrorResponse, MultiHeader
 
 END = encode(MultiHeader(-1, True, -1))
 STAT_SIZE = operations.STAT.size
 
 
-class Transaction:
-    """Collects writes. `submit` sends a packet, and `real` adds the client's chroot to a path."""
+class Transaction(AsyncOnly):
+    """Collects writes. `submit` sends a packet, `real` adds the client's chroot to a path, and `access` gives the
+    access control list of a new node.
+    """
 
-    def __init__(self, submit: Callable[[Packet], Awaitable[Any]], real: Callable[..., str], chroot: str) -> None:
+    def __init__(
+        self,
+        submit: Callable[[Packet], Awaitable[Any]],
+        real: Callable[..., str],
+        chroot: str,
+        access: Callable[[Sequence[AnyACL] | None], Sequence[ACL] | None],
+    ) -> None:
         self.operations: list[Packet] = []
         self.results: list[Any] = []
         self._submit = submit
         self._real = real
         self._chroot = chroot
+        self._access = access
 
     def create(
         self,
         path: str,
-        value: bytes = b"",
-        acl: Sequence[ACL] | None = None,
+        value: bytes | None = b"",
+        acl: Sequence[AnyACL] | None = None,
         ephemeral: bool = False,
         sequence: bool = False,
     ) -> Transaction:
         """Add a create."""
-        real = self._real(path, sequence=sequence)
-        return self._add(operations.create(real, value, acl, CreateMode(ephemeral + 2 * sequence)))
+        real, mode = self._real(path, sequence=sequence), arguments.mode(ephemeral, sequence)
+        return self._add(operations.create(real, arguments.data(value), self._access(acl), mode))
 
     def delete(self, path: str, version: int = -1) -> Transaction:
         """Add a delete."""
-        return self._add(operations.delete(self._real(path), version))
+        return self._add(operations.delete(self._real(path), arguments.version(version)))
 
-    def set_data(self, path: str, value: bytes, version: int = -1) -> Transaction:
+    def set_data(self, path: str, value: bytes | None, version: int = -1) -> Transaction:
         """Add a set."""
-        return self._add(operations.set_data(self._real(path), value, version))
+        return self._add(operations.set_data(self._real(path), arguments.data(value), arguments.version(version)))
 
     def check(self, path: str, version: int) -> Transaction:
         """Add a condition: this node has this version."""
-        path = self._real(path)
+        path, version = self._real(path), arguments.version(version)
         return self._add(Packet(OpCode.check, encode(CheckVersionRequest(path, version)), path=path))
 
     def _add(self, operation: Packet) -> Transaction:

@@ -65,6 +65,7 @@ class ClientWatchManager:
 
     def __init__(self) -> None:
         self.watches: dict[WatchKind, dict[str, dict[Watching, None]]] = {kind: {} for kind in WatchKind}
+        self.most_told = MOST_TOLD
 
     def register(self, kind: WatchKind, path: str, watcher: Watching) -> None:
         """Remember to call it. The same watcher on the same path is called once."""
@@ -110,7 +111,7 @@ class ClientWatchManager:
         size = 0
         for kind, table in self.watches.items():
             for path in table:
-                if size > MOST_TOLD:
+                if size and size + len(path) > self.most_told:
                     yield _told(part)
                     part, size = {kind: [] for kind in WatchKind}, 0
                 part[kind].append(path)

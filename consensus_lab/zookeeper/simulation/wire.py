@@ -108,6 +108,8 @@ def request_word(type: int, record: Any) -> Any:
             return m.Create(
                 path or "", CreateMode(flags), data or b"", "" if acl == OPEN_ACL_UNSAFE else acl_text(acl or ())
             )
+        case SetDataRequest(path, None, version):
+            return m.SetData(path or "", b"", version)
         case SetACLRequest(path, acl, version):
             return m.SetAcl(path or "", acl_text(acl or ()), version)
         case AuthPacket(_, scheme, auth):

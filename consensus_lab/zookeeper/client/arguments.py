@@ -1,0 +1,68 @@
+"""Checks the arguments of calls before anything is sent. Each error says what to write."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any
+
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.wire.opcodes import CreateMode
+from consensus_lab.zookeeper.wire.records import ACL, Id
+
+AnyACL = ACL | tuple[int, tuple[str, str]]
+"""An entry of an access control list: this client's, or kazoo's, which is a named tuple."""
+
+
+def data(value: object) -> bytes | None:
+    """A node's data. None is ZooKeeper's null."""
+    if isinstance(value, bytes) or value is None:
+        return value
+    if not isinstance(value, bytearray | memoryview):
+        raise TypeError(f"a node's data is bytes, such as b'text' or text.encode(), not {cited(repr(value))}")
+    return bytes(value)
+
+
+def version(number: int) -> int:
+    """The version that a write expects."""
+    if not isinstance(number, int):
+        raise TypeError(f"a version is a number, such as stat.version or -1 for any, not {cited(repr(number))}")
+    return number
+
+
+def flag(name: str, value: bool) -> bool:
+    """True or False. Text is refused, because "no" would count as True."""
+    if value and not isinstance(value, int):
+        raise TypeError(f"{name} is True or False, not {cited(repr(value))}")
+    return bool(value)
+
+
+def mode(ephemeral: bool, sequence: bool) -> CreateMode:
+    """The kind of a new node."""
+    if not ephemeral and not sequence:
+        return CreateMode.PERSISTENT
+    return CreateMode(flag("ephemeral", ephemeral) + 2 * flag("sequence", sequence))
+
+
+def access_list(acl: Iterable[AnyACL]) -> tuple[ACL, ...]:
+    """An access control list as the wire's records."""
+    try:
+        given: list[Any] = list(acl)
+        return tuple(ACL(int(entry.perms), Id(entry.id.scheme, entry.id.id)) for entry in given)
+    except (TypeError, AttributeError):
+        example = "[make_digest_acl('alice', 'secret', all=True)]"
+        raise TypeError(f"acl is a list of ACLs, such as {example}, not {cited(repr(acl))}") from None
+
+
+class AsyncOnly:
+    """A base for what is used in `async with`. A plain `with` gets an error that says so."""
+
+    if not TYPE_CHECKING:  # a type checker finds the mistake sooner if it sees no such methods
+
+        def __enter__(self):
+            raise TypeError(
+                f"write `async with` in place of `with`, inside an `async def`: a {type(self).__name__} waits for "
+                "ZooKeeper without blocking"
+            )
+
+        def __exit__(self, *error):
+            """Python looks for both methods before it calls the first."""
