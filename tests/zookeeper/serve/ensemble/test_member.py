@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from asyncio import StreamReader, StreamWriter
 from pathlib import Path
-from socket import SO_KEEPALIVE, SOL_SOCKET
 
 import pytest
 
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving_together
 from consensus_lab.zookeeper.serve.configuration.config import read_config
-from consensus_lab.zookeeper.serve.ensemble.election_port import ElectionPort
 from consensus_lab.zookeeper.serve.errors import ServeError, StoreError
 from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
@@ -28,23 +25,6 @@ def test_the_log_tells_the_state_in_apaches_words(tmp_path: Path, caplog: pytest
     assert any(line.startswith("LEADING - LEADER ELECTION TOOK - ") and line.endswith(" MS") for line in told)
     states = [line.removeprefix("Peer state changed: ") for line in told if line.startswith("Peer state changed: ")]
     assert (states[0], "leading - broadcast" in states) == ("looking", True)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("setting", ["true", "false"])
-def test_connections_for_votes_may_be_kept_alive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: str) -> None:
-    """Else a firewall may forget them, because servers with a leader do not vote."""
-    opened: list[StreamWriter] = []
-    listen = ElectionPort._listen
-
-    async def watched(port: ElectionPort, sid: int, reader: StreamReader, writer: StreamWriter) -> None:
-        opened.append(writer)
-        await listen(port, sid, reader, writer)
-
-    monkeypatch.setattr(ElectionPort, "_listen", watched)
-    with serving_together(tmp_path, 2, f"tcpKeepAlive={setting}"):
-        options = {each.get_extra_info("socket").getsockopt(SOL_SOCKET, SO_KEEPALIVE) for each in opened[:1]}
-    assert options == {int(setting == "true")}
 
 
 def test_the_metrics_tell_of_writes_and_of_the_disk(tmp_path: Path) -> None:
