@@ -23,6 +23,9 @@ LONGEST_NOTIFICATION = 512 * 1024
 LEAST = -(1 << 63)
 """Sent in place of each number of an observer's vote, because it has none."""
 
+LAST_ROUND = 1 << 62
+"""A server takes over the latest round that it hears of, and counts on from there. That must fit into 64 bits."""
+
 STATES = (State.LOOKING, State.FOLLOWING, State.LEADING, State.OBSERVING)
 VERSION = 2
 
@@ -32,7 +35,7 @@ GREETING = struct.Struct(">qqi")
 _vote = struct.Struct(">iqqq")  # state, leader, zxid, election epoch
 _whole = struct.Struct(">iqqqqii")  # the same, then peer epoch, version, length of the configuration
 _long = struct.Struct(">q")
-_address = re.compile(r"(\[[^\]]+\]|[^\[\]:|]+):(\d{1,5})")
+_address = re.compile(r"(\[[^\]]+\]|[^\[\]:|]+):([0-9]{1,5})")
 
 
 class Greeting(NamedTuple):
@@ -64,8 +67,8 @@ def decode_greeting(head: bytes, text: bytes) -> Greeting:
     _, sid, _ = GREETING.unpack(head)
     told = text.decode("utf-8", "replace")
     found = [_address.fullmatch(part) for part in told.split("|")]
-    addresses = tuple((match[1].strip("[]"), int(match[2])) for match in found if match)
-    if len(addresses) < len(found):
+    addresses = tuple((match[1].strip("[]"), int(match[2])) for match in found if match and int(match[2]) < 1 << 16)
+    if len(addresses) < len(found) or not told.isprintable():
         raise PeerError(f"its greeting contains {told[:100]!r}, which is not an address")
     return Greeting(sid, addresses)
 
@@ -99,6 +102,8 @@ def decode_notification(body: bytes) -> ReceivedVote:
     state, leader, zxid, election_epoch = _vote.unpack_from(body)
     if not 0 <= state < len(STATES):
         raise PeerError(f"its notification has the unknown state {state}")
+    if election_epoch > LAST_ROUND:
+        raise PeerError(f"its notification has the round {election_epoch}, which leaves no room for later ones")
     peer_epoch = zxid >> 32  # the default for the oldest format, which has no peer epoch
     if len(body) >= _vote.size + _long.size:
         (peer_epoch,) = _long.unpack_from(body, _vote.size)

@@ -67,6 +67,7 @@ class Settings:
     max_cnxns: int = setting("zookeeper.maxCnxns", BOUND, 0)
     keep_alive: bool = setting("zookeeper.clientTcpKeepAlive", FLAG, False)
     quorum_keep_alive: bool = setting("zookeeper.tcpKeepAlive", FLAG, False)  # on connections for elections
+    connect_timeout: int = setting("zookeeper.cnxTimeout", number(1), 5000)  # in ms, to another member
     sessionless_timeout: int = setting("zookeeper.nio.sessionlessCnxnTimeout", MILLISECONDS, 10_000)
     max_buffer: int = setting("jute.maxbuffer", DECODED, 0xFFFFF)
     outstanding_limit: int = setting("zookeeper.globalOutstandingLimit", number(1), 1000)

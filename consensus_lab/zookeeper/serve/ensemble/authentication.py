@@ -34,6 +34,9 @@ class Status(IntEnum):
 class Proof(ABC):
     """One side of an exchange. `done` becomes True when other data may follow."""
 
+    is_optional = False
+    hung_up = "it hung up while passwords were checked; see its log"
+
     def __init__(self) -> None:
         self.done = False
         self.rest = b""
@@ -92,14 +95,16 @@ class Login(Proof):
 class Check(Proof):
     """The side of the server that accepts the connection. Unless `demanded`, a password is optional."""
 
+    hung_up = "it hung up without proving its password; does it have quorum.auth.learnerRequireSasl=true?"
+
     def __init__(self, users: Mapping[str, str], *, demanded: bool) -> None:
         super().__init__()
         self._server = DigestMd5(users, REALM)
-        self._demanded = demanded
+        self.is_optional = not demanded
 
     def take(self, data: bytes) -> bytes:
         begins = self.rest + data
-        if not self._demanded and len(begins) >= 8 and int.from_bytes(begins[:8], "big") != MAGIC:
+        if self.is_optional and len(begins) >= 8 and int.from_bytes(begins[:8], "big") != MAGIC:
             self.done, self.rest = True, begins
             return b""
         return super().take(data)
@@ -108,7 +113,7 @@ class Check(Proof):
         try:
             said = self._server.evaluate(token)
         except SaslError as error:
-            if self._demanded:
+            if not self.is_optional:
                 raise Refusal(str(error)) from error
             self.done = True
             return packet(Status.ERROR, b"")
@@ -127,12 +132,17 @@ def packet(status: Status, token: bytes) -> bytes:
 
 
 async def exchange(proof: Proof, read: Callable[[], Awaitable[bytes]], write: Callable[[bytes], None]) -> bytes:
-    """Run one side of an exchange. Return the bytes behind it. Raises PeerError, also if the other server hangs up."""
+    """Run one side of an exchange. Return the bytes behind it. Raises PeerError.
+
+    If the other server hangs up, the exchange has failed, unless its proof is optional.
+    """
     write(proof.begin())
     while not proof.done:
         data = await read()
         if not data:
-            raise PeerError("it hung up while passwords were checked; see its log")
+            if proof.is_optional:
+                return b""
+            raise PeerError(proof.hung_up)
         try:
             write(proof.take(data))
         except Refusal as refusal:

@@ -18,23 +18,26 @@ from typing import Any
 
 from consensus_lab.kernel import Address
 from consensus_lab.net.host import Host
+from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.protocols.zab.messages import NEWLEADER, Closed, Connect, Connected
 from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Configuration, Proposed
-from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
-from consensus_lab.zookeeper.serve.ensemble.calling import first_to_answer
+from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable
 from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
 from consensus_lab.zookeeper.serve.ensemble.election_port import ElectionPort, sid_of
 from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
 from consensus_lab.zookeeper.serve.ensemble.known import Known
-from consensus_lab.zookeeper.serve.ensemble.links import Links, Listener
+from consensus_lab.zookeeper.serve.ensemble.links import Links
 from consensus_lab.zookeeper.serve.ensemble.listening import Listening
 from consensus_lab.zookeeper.serve.ensemble.masters import Masters
 from consensus_lab.zookeeper.serve.ensemble.measures import SYNCS
+from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
+from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
+from consensus_lab.zookeeper.serve.ensemble.network.search import Search
 from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection
 from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
@@ -44,6 +47,7 @@ LOG = logging.getLogger("consensus_lab.serve")
 CALL_AGAIN = 0.1  # seconds between attempts, because the leader may not listen yet
 REFUSALS = 10  # attempts until the leader counts as down
 PATIENCE = 60.0  # seconds that another server has at least to read some of what waits for it
+INTRODUCE_WITHIN = 5.0  # seconds that a caller has at least to say who it is, if initLimit is shorter
 
 IN_OTHERS = frozenset({Activated, Proposed})
 """Messages that Apache's servers send as a part of others: a configuration is in each notification and NEWLEADER."""
@@ -86,12 +90,13 @@ class QuorumBus:
         self._links = links
         self.receive_snapshot = receive_snapshot
         self._own: Member = known.active.members[sid]
-        self._election = ElectionPort(
-            self._own, lambda: self.known.members, lambda: str(self.known.active), self._hear_vote, links
-        )
+        self._election = ElectionPort(self._own, known, self._hear_vote, links)
         self._votes = EarlyVotes(
-            follows, self.deliver, lambda wait, do: asyncio.get_running_loop().call_later(wait, do)
+            follows, self._deliver_vote, lambda wait, do: asyncio.get_running_loop().call_later(wait, do)
         )
+        within = max(INTRODUCE_WITHIN, patience)
+        self.learners = links.callers("quorum", within, partial(self._admit, of_observer=False))
+        self.observers = links.callers("observerMasterPort", within, partial(self._admit, of_observer=True))
         self._connections: dict[Address, Connection] = {}  # the current connection to each server
         self._open: set[Connection] = set()
         self._calling: dict[Address, tuple[int, asyncio.Task[None]]] = {}
@@ -99,6 +104,7 @@ class QuorumBus:
         self._last: tuple[Any, bytes] = None, b""
         self._told: Configuration | None = None  # the configuration in the next NEWLEADER; None: the latest one
         self._count = 0
+        self._search: Search | None = None
         self._servers: list[Listener] = []
 
     # -- the interface for a host --------------------------------------------------------------------------------------
@@ -113,7 +119,9 @@ class QuorumBus:
     async def open(self, host: Host) -> None:
         """Listen on both ports. Raises ListenError."""
         assert isinstance(host, QuorumHost)
+        assert isinstance(host.node.process, Elector)
         self._host = host
+        self._search = Search(host.node.process, self._election.call, self._election.heard, self._links.complaints)
         await self._listen()
         self.is_open = True
 
@@ -131,29 +139,38 @@ class QuorumBus:
         await self._listening.open(
             f"server.{self._own.sid} (quorum)",
             lambda place: place.quorum_port,
-            partial(self._links.listen, self._links.behind_entrance(lambda: Connection(self))),
+            partial(self._links.listen, self.learners),
             self._servers,
         )
         if self.masters.listens:
             await self._listening.open(
                 "observerMasterPort",
                 lambda place: self.masters.port,
-                partial(self._links.listen, self._links.behind_entrance(lambda: Connection(self, of_observer=True))),
+                partial(self._links.listen, self.observers),
                 self._servers,
             )
         await self._election.open(self._listening)
+
+    async def _admit(self, entrance: Entrance, *, of_observer: bool) -> None:
+        """Check a caller's password, and wait until it has said who it is. Raises PeerError or EOFError."""
+        await self._links.check(entrance)
+        connection = Connection(self, of_observer=of_observer)
+        entrance.hand_over(connection)
+        await connection.introduction
 
     async def close(self) -> None:
         """Send all outstanding messages, then close all connections."""
         self.flush()
         for server in self._servers:
             server.close()
-        self._links.close()
+        if self._search is not None:
+            self._search.stop()
+            self._search = None
         for _, call in self._calling.values():
             call.cancel()
         for connection in list(self._open):
             connection.hang_up()
-        await self._election.close()
+        await asyncio.gather(self.learners.close(), self.observers.close(), self._election.close())
 
     def abort(self) -> None:
         """Close all connections at once, without sending anything more."""
@@ -206,6 +223,8 @@ class QuorumBus:
         for connection in unflushed:
             connection.write()
         self._votes.look()
+        if self._search is not None:
+            self._search.look()
         if self._open:
             leads = self.leads()
             for connection in list(self._open):
@@ -229,6 +248,10 @@ class QuorumBus:
         """Pass a message to the process."""
         self._host.deliver(sender, word)
 
+    def when_written(self, then: Callable[[], None]) -> None:
+        """Call `then` when the process has handled all messages so far, and the disk has what they brought."""
+        self._host.when_written(then)
+
     def next_number(self) -> int:
         """Return a number for a new connection from a learner."""
         self._count += 1
@@ -244,6 +267,10 @@ class QuorumBus:
         self._connections[peer] = connection
         if older is not None:
             older.hang_up()
+
+    def guests(self) -> set[Address]:
+        """Return the connected servers that are not in the configuration."""
+        return {peer for peer in self._connections if sid_of(peer) not in self.known.members}
 
     def connection_to(self, peer: Address) -> Connection | None:
         """Return the current connection to a server."""
@@ -266,10 +293,13 @@ class QuorumBus:
         self._host.fail(f"a snapshot cannot be written: {error}", DiskError(str(error)))
 
     def _hear_vote(self, sender: Address, heard: ReceivedVote) -> None:
+        self._votes.hear(sender, heard)
+
+    def _deliver_vote(self, sender: Address, heard: ReceivedVote) -> None:
         later = self.known.later(heard.config)
         if later is not None:
             self.deliver(sender, Activated(later))
-        self._votes.hear(sender, heard.notification)
+        self.deliver(sender, heard.notification)
 
     # -- calling a leader ----------------------------------------------------------------------------------------------
 
@@ -285,13 +315,17 @@ class QuorumBus:
     async def _reach(self, leader: Address, number: int) -> None:
         """Try all addresses of a leader at once, and repeat that until one accepts or the attempts are used up."""
         for _ in range(REFUSALS):
-            found = await first_to_answer(self.masters.places_of(sid_of(leader)))
-            if found is not None:
-                called, host = found
-                try:
-                    await self._links.call(partial(Connection, self, leader, number), called, host)
-                    return
-                except (OSError, PeerError, TimeoutError) as error:
-                    LOG.warning("quorum: cannot connect to %s: %s", host, error)
+            places = self.masters.places_of(sid_of(leader))
+            subject, whom = (self, self.masters.chosen), self.masters.describe(sid_of(leader))
+            try:
+                entrance, _ = await self._links.call(places)
+                entrance.hand_over(Connection(self, leader, number))
+            except Unreachable as error:
+                self._links.complaints.complain(subject, f"quorum: cannot reach {whom} at {error}")
+            except EOFError:
+                self._links.complaints.complain(subject, f"quorum: {whom} hangs up at once; see its log")
+            else:
+                self._links.complaints.settle(subject, f"quorum: {whom} is reached again")
+                return
             await asyncio.sleep(CALL_AGAIN)
         self.deliver(leader, Refused(number))

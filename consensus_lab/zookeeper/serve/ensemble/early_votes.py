@@ -3,6 +3,8 @@
 When a leader ends, its followers notice it some milliseconds apart. A follower that has not noticed it yet would answer
 the first vote with the name of the old leader, and forget that vote. The other server repeats it only after 0.4 s, and
 the election takes so much longer. So the follower hears the vote when it looks for a leader, too.
+
+The configuration in a vote waits with it. A follower ignores that, and would then count the vote with an outdated one.
 """
 
 from __future__ import annotations
@@ -10,7 +12,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from consensus_lab.kernel import Address
-from consensus_lab.protocols.election.messages import Notification, State
+from consensus_lab.protocols.election.messages import State
+from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 
 MOMENT = 0.03  # seconds
 
@@ -21,19 +24,19 @@ class EarlyVotes:
     def __init__(
         self,
         follows: Callable[[], bool],
-        deliver: Callable[[Address, Notification], None],
+        deliver: Callable[[Address, ReceivedVote], None],
         call_later: Callable[[float, Callable[[], None]], object],
     ) -> None:
         self._follows = follows
         self._deliver = deliver
         self._call_later = call_later
-        self._held: list[tuple[Address, Notification]] = []
+        self._held: list[tuple[Address, ReceivedVote]] = []
 
-    def hear(self, sender: Address, vote: Notification) -> None:
+    def hear(self, sender: Address, vote: ReceivedVote) -> None:
         """Pass on a vote, now or in a moment."""
         if self._held:
             self._held.append((sender, vote))
-        elif vote.state is State.LOOKING and self._follows():
+        elif vote.notification.state is State.LOOKING and self._follows():
             self._held.append((sender, vote))
             self._call_later(MOMENT, self.release)
         else:

@@ -1,16 +1,18 @@
 """The election port: each pair of servers exchanges votes on one connection.
 
 The server with the larger number opens it. If the other one calls, its connection is closed and it is called back, so
-two servers that call each other at once end up with one connection. While there is no connection, only the newest vote
-is kept. On a new connection the last vote is sent again. (Apache: QuorumCnxManager.java.)
+two servers that call each other at once end up with one connection. A server that wants to join is in nobody's
+configuration yet, so its greeting says where to call. While there is no connection, only the newest vote is kept. On a
+new connection the last vote is sent again. (Apache: QuorumCnxManager.java.)
+
+A guest is a server that is not in the configuration. It may have any number, so guests share a fixed number of places.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 import socket
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -18,7 +20,7 @@ from typing import Any
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.quorum.membership import Member, Place
+from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.notifications import (
     GREETING,
     Greeting,
@@ -30,42 +32,45 @@ from consensus_lab.zookeeper.quorum.notifications import (
     greeting_length,
     notification_length,
 )
-from consensus_lab.zookeeper.serve.ensemble.links import Links, Listener
+from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
+from consensus_lab.zookeeper.serve.ensemble.calling import Destination, Unreachable, written
+from consensus_lab.zookeeper.serve.ensemble.known import Known
+from consensus_lab.zookeeper.serve.ensemble.links import PROVE_WITHIN, Links
 from consensus_lab.zookeeper.serve.ensemble.listening import Listening
+from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
+from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
 
-LOG = logging.getLogger("consensus_lab.serve")
-CONNECT_WITHIN = 5.0  # seconds (zookeeper.cnxTimeout)
+MOST_GUESTS = 32  # that are connected or being called; a new one takes the place of the oldest
+MOST_ADDRESSES = 4  # of a greeting are called
+MOST_UNSENT = 256 * 1024  # bytes of votes that a server may leave unread
+VOTE_WITHIN = 10.0  # seconds for a vote to arrive, from its first bytes on, and to be acknowledged by TCP
+ANSWER_WITHIN = 5.0  # seconds until the log tells of a server that takes calls and sends no vote
 
 
 class ElectionPort:
     """Sends and receives notifications. `hear` is called with the sender and the content of each one received."""
 
-    def __init__(
-        self,
-        me: Member,
-        members: Callable[[], Mapping[int, Member]],
-        config: Callable[[], str],
-        hear: Callable[[Address, ReceivedVote], None],
-        links: Links,
-    ) -> None:
+    def __init__(self, me: Member, known: Known, hear: Callable[[Address, ReceivedVote], None], links: Links) -> None:
+        self.heard: dict[int, Notification] = {}  # the last notification on each open connection
+        self.callers = links.callers("election", PROVE_WITHIN, self._admit)
         self._me = me
-        self._members = members
-        self._config = config
+        self._known = known
         self._hear = hear
         self._links = links
-        self._writers: dict[int, asyncio.StreamWriter] = {}  # the connection to each server, by its sid
+        self._lines: dict[int, Entrance] = {}  # the connection to each server, by its sid
         self._last: dict[int, bytes] = {}  # the last notification for each server
         self._calling: dict[int, asyncio.Task[None]] = {}
+        self._unanswered: dict[int, float] = {}  # since when a member takes calls, and has sent no vote
+        self._guests: dict[int, None] = {}  # the oldest first
         self._tasks: set[asyncio.Task[None]] = set()
         self._servers: list[Listener] = []
+        self._is_closed = False
 
     async def open(self, listening: Listening) -> None:
         """Listen on the addresses of this server. Raises ListenError."""
+        listen = partial(self._links.listen, self.callers)
         await listening.open(
-            f"server.{self._me.sid} (election)",
-            lambda place: place.election_port,
-            partial(self._links.listen, lambda: asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._accept)),
-            self._servers,
+            f"server.{self._me.sid} (election)", lambda place: place.election_port, listen, self._servers
         )
 
     def leave(self, me: Member) -> None:
@@ -77,117 +82,189 @@ class ElectionPort:
 
     async def close(self) -> None:
         """Stop listening, and close all connections."""
-        for server in self._servers:
-            server.close()
-        tasks = [*self._tasks, *self._calling.values()]
-        for task in tasks:
+        self._is_closed = True
+        self.leave(self._me)
+        await self.callers.close()
+        for line in self._lines.values():
+            line.close()
+        for task in self._tasks:
             task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-        for writer in list(self._writers.values()):
-            writer.close()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
 
     def send(self, sid: int, notification: Notification) -> None:
         """Send a notification now, or once there is a connection. A newer notification replaces a waiting one."""
-        self._last[sid] = encode_notification(notification, self._config())
-        writer = self._writers.get(sid)
-        if writer is not None and not writer.is_closing():
-            writer.write(self._last[sid])
-        elif sid in self._members() and sid not in self._calling:
-            self._calling[sid] = task = asyncio.create_task(self._call(sid))
-            task.add_done_callback(lambda _: self._calling.pop(sid, None))
+        if sid not in self._guests and sid not in self._known.members:
+            return
+        self._last[sid] = encode_notification(notification, str(self._known.active))
+        line = self._lines.get(sid)
+        if line is not None and line.is_open and line.transport.get_write_buffer_size() > MOST_UNSENT:
+            self._complain(sid, f"closing the connection to server {sid}: it does not read its votes")
+            line.abort()
+        if line is not None and line.is_open:
+            line.write(self._last[sid])
+        else:
+            self.call(sid)
+
+    # -- calling -------------------------------------------------------------------------------------------------------
+
+    def call(self, sid: int, told: Sequence[Destination] = ()) -> None:
+        """Connect to a server, unless there is a connection or a call. `told` has the addresses in its greeting."""
+        is_connected = sid in self._lines and self._lines[sid].is_open
+        is_called = sid in self._calling and not self._calling[sid].done()
+        if not (is_connected or is_called or self._is_closed) and (told or sid in self._known.members):
+            self._calling[sid] = self._spawn(self._call(sid, told))
+
+    async def _call(self, sid: int, told: Sequence[Destination]) -> None:
+        """Connect to a server. Keep the connection only if that server has the smaller number."""
+        try:
+            line, place = await self._reach(sid, told)
+        except Unreachable as error:
+            self._unanswered.pop(sid, None)
+            if sid not in self._lines:  # else it has called meanwhile
+                self._complain(sid, f"cannot reach server {sid} at {error}")
+            return
+        if sid > self._me.sid:
+            line.close()  # it will call back
+        else:
+            self._use(sid, line)
+        if sid not in self.heard:
+            self._expect_vote(sid, place)
+
+    async def _reach(self, sid: int, told: Sequence[Destination]) -> tuple[Entrance, Destination]:
+        """Call a server where the configuration has it, or else where it says that it is. Raises Unreachable.
+
+        Apache's server calls only the latter. But a member may know itself by an address that others cannot reach.
+        """
+        own = tuple((place.host, place.election_port) for place in self._me.places)
+        greeting = encode_greeting(Greeting(self._me.sid, own))
+        listed = [(place.host, place.election_port) for place in self._known.places(sid)]
+        others = [place for place in told if place not in listed]
+        if not (listed and others):
+            return await self._links.call(listed or others, greeting)
+        try:
+            return await self._links.call(listed, greeting)
+        except Unreachable as first:
+            try:
+                return await self._links.call(others, greeting)
+            except Unreachable as second:
+                raise Unreachable(f"{first}; at {second}") from None
+
+    def _expect_vote(self, sid: int, place: Destination) -> None:
+        """Tell of a server that takes call after call, and sends no vote. Only its own log can say why."""
+        now = asyncio.get_running_loop().time()
+        if now - self._unanswered.setdefault(sid, now) > ANSWER_WITHIN:
+            fault = "does not call back" if sid > self._me.sid else "hangs up without a vote"
+            self._complain(
+                sid,
+                f"server {sid} at {written(place)} takes calls, but {fault}; see its log, and compare the lines "
+                "server.N and the settings for TLS and SASL",
+            )
+
+    def _complain(self, sid: int, sentence: str) -> None:
+        subject = (self, sid) if sid in self._known.members else self
+        self._links.complaints.complain(subject, f"election: {sentence}")
+
+    # -- being called --------------------------------------------------------------------------------------------------
+
+    async def _admit(self, line: Entrance) -> None:
+        """Read a caller's greeting and check its password. Only then does the greeting have any effect."""
+        head = await line.read_exactly(GREETING.size)
+        sid, addresses = decode_greeting(head, await line.read_exactly(greeting_length(head)))
+        await self._links.check(line, may_be_silent=True)
+        if sid == self._me.sid:
+            raise PeerError(f"another server says that it is server {sid}, too; is myid unique?")
+        if sid < 0:
+            raise PeerError(f"it says that it is server {sid}")
+        if sid not in self._known.members:
+            self._make_room(sid)
+        if sid > self._me.sid:
+            self._use(sid, line)
+            return
+        line.close()
+        self._hang_up(sid)
+        told = [place for place in addresses if listening_host(place[0]) is not None][:MOST_ADDRESSES]
+        if not told and sid not in self._known.members:
+            raise PeerError(f"server {sid} is not in the configuration, and names no address to call back")
+        self.call(sid, told)
+
+    def _make_room(self, guest: int) -> None:
+        """Give a guest a place. If all are taken, forget the oldest guest that has not become a member."""
+        self._guests = {sid: None for sid in self._guests if sid != guest and sid not in self._known.members}
+        if len(self._guests) >= MOST_GUESTS:
+            oldest = next(iter(self._guests))
+            self._hang_up(oldest)
+            if oldest in self._calling:
+                self._calling.pop(oldest).cancel()
+            del self._guests[oldest]
+            self._last.pop(oldest, None)
+            self._unanswered.pop(oldest, None)
+        self._guests[guest] = None
 
     # -- connections ---------------------------------------------------------------------------------------------------
 
-    async def _call(self, sid: int) -> None:
-        """Connect to a server. Keep the connection only if that server has the smaller number."""
-        for place in self._members()[sid].places:
-            with suppress(OSError, TimeoutError):
-                try:
-                    async with asyncio.timeout(CONNECT_WITHIN):
-                        reader, writer = await self._introduce_itself(place)
-                except PeerError as error:
-                    LOG.warning("election: server %d cannot be called: %s", sid, error)
-                    continue
-                if sid > self._me.sid:
-                    await writer.drain()
-                    writer.close()  # it will call back
-                else:
-                    self._spawn(self._listen(sid, reader, writer))
-                return
-
-    async def _introduce_itself(self, place: Place) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """Connect to one address of a server, and send the greeting. Raises OSError or PeerError."""
-        reader, writer = await self._links.open(place.host, place.election_port)
-        try:
-            addresses = tuple((place.host, place.election_port) for place in self._me.places)
-            writer.write(encode_greeting(Greeting(self._me.sid, addresses)))
-            await self._links.log_in(reader, writer)
-        except BaseException:
-            writer.close()
-            raise
-        return reader, writer
-
-    async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Accept a connection, and read the greeting."""
-        try:
-            async with asyncio.timeout(CONNECT_WITHIN):
-                await self._links.examine_caller(writer.transport)
-                head = await reader.readexactly(GREETING.size)
-                greeting = decode_greeting(head, await reader.readexactly(greeting_length(head)))
-                await self._links.check(reader, writer)
-        except PeerError as error:
-            LOG.warning("election: a connection is refused: %s", error)
-            writer.close()
-        except (OSError, EOFError, TimeoutError):
-            writer.close()
-        else:
-            await self._take(greeting.sid, reader, writer)
-
-    async def _take(self, sid: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if sid == self._me.sid:
-            LOG.warning("election: another server says that it is server %d, too; is myid unique?", sid)
-            writer.close()
-        elif sid < self._me.sid and sid in self._members():
-            writer.close()
-            self._forget(sid)
-            if sid not in self._calling:
-                self._calling[sid] = task = asyncio.create_task(self._call(sid))
-                task.add_done_callback(lambda _: self._calling.pop(sid, None))
-        else:
-            await self._listen(sid, reader, writer)
-
-    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+        return task
 
-    def _forget(self, sid: int) -> None:
-        """Close the previous connection to a server, because there is a newer one."""
-        older = self._writers.pop(sid, None)
-        if older is not None:
-            older.close()
+    def _hang_up(self, sid: int) -> None:
+        """Close the connection to a server, if there is one."""
+        self.heard.pop(sid, None)
+        if sid in self._lines:
+            self._lines.pop(sid).abort()
 
-    async def _listen(self, sid: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def _use(self, sid: int, line: Entrance) -> None:
+        """Make this the connection to a server, in place of an earlier one."""
+        self._hang_up(sid)
+        self._lines[sid] = line
+        if line.is_open:
+            notice_loss(line.transport, keep_alive=self._links.keep_alive)
+        line.write(self._last.get(sid, b""))
+        self._spawn(self._listen(sid, line))
+
+    async def _listen(self, sid: int, line: Entrance) -> None:
         """Receive notifications from a server until the connection ends."""
-        self._forget(sid)
-        self._writers[sid] = writer
-        if self._links.keep_alive:
-            writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        if sid in self._last:
-            writer.write(self._last[sid])
         try:
             while True:
-                length = notification_length(await reader.readexactly(4))
-                heard: ReceivedVote = decode_notification(await reader.readexactly(length))
+                heard = await next_vote(line)
+                if self._lines.get(sid) is not line:
+                    return
+                self.heard[sid] = heard.notification
+                self._unanswered.pop(sid, None)
+                self._links.complaints.settle((self, sid), f"election: server {sid} is reached again")
                 self._hear(address_of(sid), heard)
+                await asyncio.sleep(0)  # one vote in a turn, so that a flood of them does not stop the clients
         except PeerError as error:
-            LOG.warning("election: closing the connection to server %d: %s", sid, error)
-        except (OSError, EOFError):
+            self._complain(sid, f"closing the connection to server {sid} at {line.address}: {error}")
+        except EOFError:
             pass
         finally:
-            if self._writers.get(sid) is writer:
-                del self._writers[sid]
-            writer.close()
+            if self._lines.get(sid) is line:
+                self._hang_up(sid)
+
+
+async def next_vote(line: Entrance) -> ReceivedVote:
+    """Wait for a notification. Raises PeerError, or EOFError at the end of the connection."""
+    await line.wait()
+    try:
+        async with asyncio.timeout(VOTE_WITHIN):
+            return decode_notification(await line.read_exactly(notification_length(await line.read_exactly(4))))
+    except TimeoutError:
+        raise PeerError(f"it does not finish a notification within {VOTE_WITHIN:g} s") from None
+
+
+def notice_loss(transport: asyncio.Transport, *, keep_alive: bool) -> None:
+    """Have the kernel end a connection whose votes do not arrive. Only Linux can be told so.
+
+    Otherwise it tries for a quarter of an hour, and meanwhile neither the other addresses of that server are called,
+    nor a new address of its name.
+    """
+    connected = transport.get_extra_info("socket")
+    with suppress(OSError):  # the other end has hung up already
+        connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, int(keep_alive))
+        if hasattr(socket, "TCP_USER_TIMEOUT"):
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, int(VOTE_WITHIN * 1000))
 
 
 def sid_of(address: Address) -> int:

@@ -1,32 +1,34 @@
 """Checks that the certificate of another server belongs to the host at the other end of the connection.
 
 Both ends check this. The certificate must name the address or the host name in ``server.N``. A caller's host name is
-not known, so the name that DNS has for its address counts instead. (Apache: ZKTrustManager.java,
-ZKHostnameVerifier.java.)
+not known, so the name that reverse DNS has for its address counts instead. Whoever owns an address can give it any
+name, so that name must also lead back to the address. (Apache: ZKTrustManager.java, ZKHostnameVerifier.java.)
 """
 
 from __future__ import annotations
 
-import asyncio
-import socket
-from collections.abc import Iterable, Mapping
-from ipaddress import ip_address
+from collections.abc import Mapping
 from typing import Any
 
 from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.serve.ensemble.calling import reason_for
+from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, is_address, plain_address
+
+
+def names_in(certificate: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Return the kind and text of each name in a certificate. The last common name counts only without other names."""
+    named = [(kind, name) for kind, name in certificate.get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
+    common = [name for part in certificate.get("subject", ()) for kind, name in part if kind == "commonName"]
+    return named or [("IP Address" if is_address(name) else "DNS", name) for name in common[-1:]]
 
 
 def belongs_to(certificate: Mapping[str, Any], host: str) -> bool:
-    """Return whether a certificate names this address or host. The common name counts only without other names."""
-    named = certificate.get("subjectAltName", ())
-    try:
-        address = ip_address(host.partition("%")[0])
-    except ValueError:
-        names = [name for kind, name in named if kind == "DNS"]
-        if not named:
-            names = [name for part in certificate.get("subject", ()) for kind, name in part if kind == "commonName"]
-        return any(matches(name, host) for name in names)
-    return any(ip_address(name) == address for kind, name in named if kind == "IP Address")
+    """Return whether a certificate names this address or host."""
+    named = names_in(certificate)
+    if is_address(host):
+        addresses = [plain_address(name) for kind, name in named if kind == "IP Address" and is_address(name)]
+        return plain_address(host) in addresses
+    return any(matches(name, host) for kind, name in named if kind == "DNS")
 
 
 def matches(name: str, host: str) -> bool:
@@ -37,18 +39,25 @@ def matches(name: str, host: str) -> bool:
 
 
 async def examine(
-    transport: asyncio.BaseTransport, hosts: Iterable[str], *, reverse_lookup: bool, setting: str
+    certificate: Mapping[str, Any], address: str, host: str, resolver: Resolver | None, setting: str
 ) -> None:
-    """Check the certificate of a connection against its address and these host names. Raises PeerError."""
-    secured = transport.get_extra_info("ssl_object")
-    certificate = secured.getpeercert() if secured is not None else None
-    if not certificate:
-        return  # TLS decides whether a certificate is required
-    peer = transport.get_extra_info("peername")
-    if any(belongs_to(certificate, host) for host in (peer[0], *hosts)):
+    """Check a certificate against the address that shows it, and the host that was called there. Raises PeerError.
+
+    For a caller, `host` is its address. Reverse DNS is asked only if no name is known, and only with a `resolver`.
+    """
+    if belongs_to(certificate, address) or belongs_to(certificate, host):
         return
-    if reverse_lookup:
-        name, _ = await asyncio.get_running_loop().getnameinfo(peer[:2], socket.NI_NUMERICSERV)
-        if belongs_to(certificate, name):
-            return
-    raise PeerError(f"its certificate is for another host than {peer[0]}; {setting}=false accepts it")
+    remark = ""
+    if resolver is not None and is_address(host):
+        try:
+            name = await resolver.name(address)
+            if not belongs_to(certificate, name):
+                remark = f", whose name is {name}"
+            elif address in map(plain_address, await resolver.addresses(name)):
+                return
+            else:
+                remark = f", whose name {name} does not lead back to it"
+        except OSError as error:
+            remark = f", whose name cannot be confirmed ({reason_for(error)})"
+    names = ", ".join(repr(name) for _, name in names_in(certificate)[:5]) or "no host"
+    raise PeerError(f"its certificate is for {names}, and not for {host}{remark}; {setting}=false accepts it")

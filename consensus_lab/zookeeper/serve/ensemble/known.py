@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_text
+from consensus_lab.zookeeper.quorum.membership import Member, Membership, Place, read_text
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
 
@@ -34,6 +34,11 @@ class Known:
         """The servers in either of the two configurations."""
         active, latest = self.active, self.latest
         return active.members if latest is active else {**active.members, **latest.members}
+
+    def places(self, sid: int) -> list[Place]:
+        """Return where a server may listen. It moves to a proposed address only when it hears of the commit."""
+        lines = (each.members.get(sid) for each in (self.active, self.latest))
+        return list(dict.fromkeys(place for line in lines if line is not None for place in line.places))
 
     def later(self, told: str) -> Membership | None:
         """Return the configuration in a vote if it is newer than the active one, and reconfiguration is on."""

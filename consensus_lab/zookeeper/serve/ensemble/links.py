@@ -1,42 +1,41 @@
 """Opens and accepts connections between the servers of an ensemble, and authenticates both sides.
 
-After the TLS handshake, the certificate is compared with the host. Then SASL checks passwords. On the quorum port an
-`Entrance` does this before the port's own protocol receives the connection. Without TLS and SASL, the protocol receives
-it directly.
+After the TLS handshake, the certificate is compared with the host. Then SASL checks passwords. Until then an `Entrance`
+holds the connection. On the election port a greeting comes between the two.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 import socket
 import ssl
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
 from functools import partial
-from typing import Any, Protocol, cast
 
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.serve.configuration.config import Config
-from consensus_lab.zookeeper.serve.ensemble.authentication import Check, Login, Proof, exchange
+from consensus_lab.zookeeper.serve.ensemble.authentication import Check, Login, exchange
+from consensus_lab.zookeeper.serve.ensemble.calling import (
+    Destination,
+    Unreachable,
+    first_to_answer,
+    reason_for,
+    written,
+)
 from consensus_lab.zookeeper.serve.ensemble.identity import examine
+from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers, Listener
+from consensus_lab.zookeeper.serve.ensemble.network.complaints import Complaints
+from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
+from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, plain_address
 from consensus_lab.zookeeper.serve.ensemble.protection import SASL, Protection
 from consensus_lab.zookeeper.serve.errors import StoreError
-from consensus_lab.zookeeper.serve.security.handshakes import Handshakes, reason_of
 from consensus_lab.zookeeper.serve.security.jaas import read_login, read_users
-from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
+from consensus_lab.zookeeper.serve.security.port_unification import HANDSHAKE, peek
 from consensus_lab.zookeeper.serve.security.tls import NewestContext, accepting_context, new_context, with_servers
 
-LOG = logging.getLogger("consensus_lab.serve")
-BACKLOG = 100
 PROVE_WITHIN = 10.0  # seconds for the certificate and the passwords
-MOST_READ = 1 << 20  # bytes: more than the buffer of asyncio's reader holds
-MOST_UNREAD = 1 << 20  # bytes that a caller may send before it is authenticated, and that nothing has read yet
-
-
-class Listener(Protocol):
-    """An open port."""
-
-    def close(self) -> None: ...
+OFFER_WITHIN = 2.0  # seconds in which a caller on the election port begins a proof that is not demanded
 
 
 class Links:
@@ -45,14 +44,14 @@ class Links:
     def __init__(self, config: Config, protection: Protection) -> None:
         self._settings = config.settings
         self.keep_alive = config.settings.quorum_keep_alive
+        self.complaints = Complaints()
         self._protection = protection
-        self._entering: set[asyncio.Task[None]] = set()
+        self._resolver = Resolver()
         self._accepting: ssl.SSLContext | None = None
         self._calling: Callable[[], ssl.SSLContext | None] = lambda: None
         told = with_servers(config.settings)
         if protection.accepts_tls:
             self._accepting = accepting_context(config, told, reload=protection.reload)
-            Handshakes(tell_refusal).watch(self._accepting)
         if protection.tls:
             make = partial(new_context, config, told, calling=True)
             context = make()
@@ -65,168 +64,97 @@ class Links:
             self._users = read_users(jaas, protection.server_section)
             self._login = read_login(jaas, protection.learner_section)
 
-    @property
-    def _are_plain(self) -> bool:
-        return not (self._protection.accepts_tls or self._protection.sasl)
+    # -- callers -------------------------------------------------------------------------------------------------------
 
-    def close(self) -> None:
-        """Cancel the connections that are not authenticated yet."""
-        for task in tuple(self._entering):
-            task.cancel()
+    def callers(self, name: str, within: float, admit: Callable[[Entrance], Awaitable[None]]) -> Callers:
+        """Return the callers of a port. `admit` gets each one whose certificate is right, and must call `check`."""
+        return Callers(name, within, partial(self._welcome, admit), self.complaints)
 
-    async def listen(self, protocol: Callable[[], asyncio.Protocol], host: str | None, port: int) -> Listener:
-        """Listen for connections with TLS, without TLS, or both. Raises OSError."""
-        if self._accepting is not None and self._protection.both:
-            return UnifiedPort(listening_sockets(host, port, BACKLOG), protocol, self._accepting)
-        loop = asyncio.get_running_loop()
-        return await loop.create_server(protocol, host, port, reuse_address=True, ssl=self._accepting)
+    async def listen(self, callers: Callers, host: str | None, port: int) -> Listener:
+        """Listen on a port of one host, or of all addresses for None. Raises OSError."""
+        return Listener([None] if host is None else await self._resolver.addresses(host), port, callers)
 
-    # -- the quorum port -----------------------------------------------------------------------------------------------
-
-    def behind_entrance(self, protocol: Callable[[], asyncio.Protocol]) -> Callable[[], asyncio.Protocol]:
-        """Return a protocol factory for a port. The protocol receives only authenticated connections."""
-        return protocol if self._are_plain else lambda: Entrance(partial(self._admit, protocol))
-
-    def _admit(self, protocol: Callable[[], asyncio.Protocol], entrance: Entrance) -> None:
-        task = asyncio.create_task(self._enter(protocol, entrance))
-        self._entering.add(task)
-        task.add_done_callback(self._entering.discard)
-
-    async def _enter(self, protocol: Callable[[], asyncio.Protocol], entrance: Entrance) -> None:
+    async def _welcome(self, admit: Callable[[Entrance], Awaitable[None]], called: socket.socket, address: str) -> None:
+        is_plain = self._protection.both and await peek(called) != HANDSHAKE
+        _, entrance = await asyncio.get_running_loop().connect_accepted_socket(
+            partial(Entrance, address), for_the_loop(called), ssl=None if is_plain else self._accepting
+        )
         try:
-            async with asyncio.timeout(PROVE_WITHIN):
-                await self.examine_caller(entrance.transport)
-                rest = await self._prove(self._check(), entrance.read, entrance.transport.write)
-            entrance.hand_over(protocol(), rest)
-        except (PeerError, OSError, TimeoutError) as error:
-            peer = entrance.transport.get_extra_info("peername") or ("a server", "")
-            reason = str(error) or "it did not authenticate in time"
-            LOG.warning("quorum: closing the connection from %s:%s: %s", *peer[:2], reason)
-            entrance.transport.close()
-
-    async def call(self, protocol: Callable[[], asyncio.Protocol], called: socket.socket, host: str) -> None:
-        """Authenticate a new connection to this host, and pass it to the protocol. Raises OSError or PeerError."""
-        context, loop = self._calling(), asyncio.get_running_loop()
-        name = host if context is not None else None
-        if self._are_plain:
-            await loop.create_connection(protocol, sock=called)
-            return
-        _, entrance = await loop.create_connection(Entrance, sock=called, ssl=context, server_hostname=name)
-        try:
-            async with asyncio.timeout(PROVE_WITHIN):
-                await self._examine_called(entrance.transport, host)
-                rest = await self._prove(self._log_in(), entrance.read, entrance.transport.write)
-            entrance.hand_over(protocol(), rest)
-        except BaseException:
-            entrance.transport.close()
-            raise
-
-    # -- the election port ---------------------------------------------------------------------------------------------
-
-    async def open(self, host: str, port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """Connect to a server. Raises OSError or PeerError."""
-        context = self._calling()
-        name = host if context is not None else None
-        try:
-            reader, writer = await asyncio.open_connection(host, port, ssl=context, server_hostname=name)
-        except ssl.SSLError as error:
-            raise PeerError(f"TLS: {reason_of(error)}") from error
-        try:
-            await self._examine_called(writer.transport, host)
+            if self._settings.quorum_verify_callers:
+                await self._examine(entrance, address, "ssl.quorum.clientHostnameVerification")
+            await admit(entrance)
         except PeerError:
-            writer.close()
+            entrance.close()  # it may still have to hear that its password is wrong
             raise
-        return reader, writer
+        except BaseException:
+            entrance.abort()
+            raise
 
-    async def log_in(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Authenticate this server on a connection that it has opened. Raises OSError or PeerError."""
-        await self._prove_by(self._log_in(), reader, writer)
+    async def check(self, entrance: Entrance, *, may_be_silent: bool = False) -> None:
+        """Check the user and password of a caller. Raises PeerError.
 
-    async def check(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Check the user and password of a caller. Raises OSError or PeerError."""
-        await self._prove_by(self._check(), reader, writer)
+        If no password is demanded, only the next bytes show whether the caller offers one. On the election port there
+        may be none: a server with a lower number hangs up after its greeting, and one that calls back may have no vote
+        to send. Both are let in, or the first round of a change to SASL would leave members out.
+        """
+        protection = self._protection
+        if not protection.sasl:
+            return
+        if may_be_silent and not protection.demand_sasl:
+            try:
+                async with asyncio.timeout(OFFER_WITHIN):
+                    await entrance.wait()
+            except TimeoutError:
+                return
+        proof = Check(self._users, demanded=protection.demand_sasl)
+        entrance.put_back(await exchange(proof, entrance.read, entrance.write))
 
-    async def _prove_by(self, proof: Proof | None, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        rest = await self._prove(proof, lambda: reader.read(MOST_READ), writer.write)
-        if rest:
-            reader.feed_data(rest)  # the reader's buffer is empty, so the order is kept
+    # -- calls ---------------------------------------------------------------------------------------------------------
 
-    # -- authentication ------------------------------------------------------------------------------------------------
+    async def call(self, places: Iterable[Destination], greeting: bytes = b"") -> tuple[Entrance, Destination]:
+        """Connect to a server at one of its places, greet it, and authenticate. Raises Unreachable."""
+        called, place = await first_to_answer(places, self._resolver, self._settings.connect_timeout / 1000)
+        try:
+            with called:
+                async with asyncio.timeout(PROVE_WITHIN):
+                    return await self._introduce_itself(called, place[0], greeting), place
+        except TimeoutError:
+            reason = f"it accepts the connection, but does not finish TLS or SASL within {PROVE_WITHIN:g} s"
+        except (PeerError, OSError, ValueError) as error:  # ValueError: TLS cannot use the name in a greeting
+            reason = reason_for(error)
+            if isinstance(error, ConnectionError) and self._protection.tls:
+                reason = "it hangs up during the TLS handshake; does it have sslQuorum or portUnification?"
+        raise Unreachable(f"{written(place)}: {reason}")
 
-    async def examine_caller(self, transport: asyncio.BaseTransport) -> None:
-        """Check a caller's certificate against its address. Raises PeerError."""
-        settings = self._settings
-        if settings.quorum_verify_hosts and settings.quorum_verify_callers:
-            setting = "ssl.quorum.clientHostnameVerification"
-            await examine(transport, (), reverse_lookup=settings.quorum_reverse_lookup, setting=setting)
+    async def _introduce_itself(self, called: socket.socket, host: str, greeting: bytes) -> Entrance:
+        context = self._calling()
+        _, entrance = await asyncio.get_running_loop().create_connection(
+            partial(Entrance, plain_address(called.getpeername()[0])),
+            sock=for_the_loop(called),
+            ssl=context,
+            server_hostname=host if context is not None else None,
+        )
+        try:
+            await self._examine(entrance, host, "ssl.quorum.hostnameVerification")
+            entrance.write(greeting)
+            if self._protection.prove_sasl:
+                entrance.put_back(await exchange(Login(*self._login), entrance.read, entrance.write))
+        except BaseException:
+            entrance.abort()
+            raise
+        return entrance
 
-    async def _examine_called(self, transport: asyncio.BaseTransport, host: str) -> None:
-        settings = self._settings
-        if settings.quorum_verify_hosts:
-            setting = "ssl.quorum.hostnameVerification"
-            await examine(transport, (host,), reverse_lookup=settings.quorum_reverse_lookup, setting=setting)
-
-    def _check(self) -> Proof | None:
-        return Check(self._users, demanded=self._protection.demand_sasl) if self._protection.sasl else None
-
-    def _log_in(self) -> Proof | None:
-        return Login(*self._login) if self._protection.prove_sasl else None
-
-    @staticmethod
-    async def _prove(
-        proof: Proof | None, read: Callable[[], Coroutine[Any, Any, bytes]], write: Callable[[bytes], None]
-    ) -> bytes:
-        return await exchange(proof, read, write) if proof is not None else b""
-
-
-class Entrance(asyncio.Protocol):
-    """Holds a connection until it is authenticated. `arrived` is called when another server has connected.
-
-    It reads no more than `MOST_UNREAD` bytes ahead, so a stranger cannot fill the memory.
-    """
-
-    transport: asyncio.Transport
-
-    def __init__(self, arrived: Callable[[Entrance], None] = lambda entrance: None) -> None:
-        self._arrived = arrived
-        self._received = b""
-        self._is_lost = False
-        self._news = asyncio.Event()
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self.transport = cast(asyncio.Transport, transport)
-        self._arrived(self)
-
-    def data_received(self, data: bytes) -> None:
-        self._received += data
-        if len(self._received) > MOST_UNREAD:
-            self.transport.pause_reading()
-        self._news.set()
-
-    def connection_lost(self, error: Exception | None) -> None:
-        self._is_lost = True
-        self._news.set()
-
-    async def read(self) -> bytes:
-        """Wait for data and return it. Return nothing if the connection is lost."""
-        while not self._received and not self._is_lost:
-            self._news.clear()
-            await self._news.wait()
-        received, self._received = self._received, b""
-        self.transport.resume_reading()
-        return received
-
-    def hand_over(self, protocol: asyncio.Protocol, rest: bytes) -> None:
-        """Pass the connection to its real protocol, with the data that has arrived. Raises PeerError if it is lost."""
-        if self._is_lost:
-            raise PeerError("it closed the connection")
-        self.transport.set_protocol(protocol)
-        self.transport.resume_reading()
-        protocol.connection_made(self.transport)
-        if rest or self._received:
-            protocol.data_received(rest + self._received)
+    async def _examine(self, entrance: Entrance, host: str, setting: str) -> None:
+        """Compare the other server's certificate with its host. TLS has decided whether it needs one."""
+        if entrance.certificate and self._settings.quorum_verify_hosts:
+            resolver = self._resolver if self._settings.quorum_reverse_lookup else None
+            await examine(entrance.certificate, entrance.address, host, resolver, setting)
 
 
-def tell_refusal(error: OSError) -> None:
-    """Log a failed TLS handshake, because asyncio does not report it."""
-    LOG.warning("TLS between servers: a connection is refused: %s", reason_of(error))
+def for_the_loop(connected: socket.socket) -> socket.socket:
+    """Return a connection as a new socket that the event loop may own. Closing the old one then has no effect."""
+    with suppress(OSError):  # macOS refuses this if the other end has hung up already
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    taken = socket.socket(connected.family, connected.type, fileno=connected.detach())
+    taken.setblocking(False)
+    return taken

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from consensus_lab.zookeeper.quorum.membership import Place
 from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
-from consensus_lab.zookeeper.serve.ensemble.links import Listener
+from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
 from consensus_lab.zookeeper.serve.errors import ListenError
 
 LOG = logging.getLogger("consensus_lab.serve")

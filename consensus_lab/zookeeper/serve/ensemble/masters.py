@@ -30,13 +30,16 @@ class Masters:
         """Whether observers may connect to this server."""
         return self.port > 0 and not self._observes
 
+    def describe(self, leader: int) -> str:
+        """Return what the log calls the server that this one tried to follow last."""
+        return f"{'the leader' if self.chosen == leader else 'the observer master'}, server {self.chosen},"
+
     def places_of(self, leader: int) -> list[tuple[str, int]]:
         """Return the addresses to try next."""
-        members = self._known.members
         self.chosen = leader
         if not self._observes:
-            return [(place.host, place.quorum_port) for place in members[leader].places] if leader in members else []
+            return [(place.host, place.quorum_port) for place in self._known.places(leader)]
         voters = [sid for sid in self._known.active.voters if sid != leader]
         self._next = [sid for sid in self._next if sid in voters] or sample(voters, len(voters)) or [leader]
         self.chosen = self._next.pop()
-        return [(place.host, self.port) for place in members[self.chosen].places] if self.chosen in members else []
+        return [(place.host, self.port) for place in self._known.places(self.chosen)]

@@ -1,7 +1,7 @@
 """One connection on the quorum port, for both ends: it carries packets between a learner and its leader.
 
 Packets that arrive together become as few messages as possible, and all messages of one turn leave in one write. While
-a leader sends a tree, later packets wait in order until the whole tree has been sent.
+a leader sends a tree, or the other server reads too slowly, later packets wait in order in a `Backlog`.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import AsyncGenerator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 from typing import TYPE_CHECKING, Any, cast
 
@@ -35,15 +35,16 @@ from consensus_lab.protocols.zab.messages import (
     UPTODATE,
     Connect,
     Connected,
-    Txn,
 )
 from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.messages import Requests, StillComing
 from consensus_lab.zookeeper.quorum.observer_master import OfObserver
+from consensus_lab.zookeeper.quorum.pacing import WriteSoFar
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.serve.ensemble.backlog import Backlog, in_pieces
 from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable, read_ahead
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 
@@ -51,10 +52,11 @@ if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
 
 LOG = logging.getLogger("consensus_lab.serve")
-MOST_UNSENT = 4 * 1024 * 1024  # maximum bytes of a tree in the send buffer
-AT_ONCE = 500  # transactions that a learner lacks and that are written in one turn of the event loop
+MOST_UNSENT = 4 * 1024 * 1024  # bytes in the send buffer; more wait
+MOST_UNWRITTEN = 8 * 1024 * 1024  # bytes that a learner reads before it waits for its disk
 MOST_READ = 32 * 1024  # bytes that a learner processes in one turn, while it is brought up to date
-MOST_EARLY = 4096  # bytes from a learner before this server leads: it only says who it is
+MOST_EARLY = 4096  # bytes of a caller's first packet, and before this server leads: it only says who it is
+MOST_GUESTS = 64  # learners that are not in the configuration, such as servers that want to join
 TELL_EVERY = 1.0  # seconds between reports to the process, while a learner is brought up to date
 LAST_EPOCH = (1 << 31) - 1  # it fits into a zxid, and no epoch can come after it
 
@@ -65,13 +67,6 @@ OF_LEADERS = frozenset({
     LEADERINFO, DIFF, TRUNC, SNAP, Missed, Proposed, NEWLEADER, UPTODATE, PROPOSAL, Proposals, COMMIT, Commits, INFORM,
     Informs, COMMITANDACTIVATE, INFORMANDACTIVATE, PING, REVALIDATE, SYNC,
 })  # fmt: skip
-
-
-async def in_pieces(txns: Sequence[Txn]) -> AsyncGenerator[bytes]:
-    """Yield the packets of committed transactions. The event loop turns between the pieces."""
-    for start in range(0, len(txns), AT_ONCE):
-        yield encode_packet(Missed(tuple(txns[start : start + AT_ONCE])))
-        await asyncio.sleep(0)
 
 
 class Connection(asyncio.Protocol):
@@ -90,13 +85,18 @@ class Connection(asyncio.Protocol):
         self.transport: asyncio.Transport | None = None
         self.since = time.time()
         self.is_accepted = self.learns  # whether the process sends on this connection, and not on an earlier one
+        self.introduction = asyncio.get_running_loop().create_future()  # ends when a caller is known, or is refused
         self._is_up_to_date = False  # whether this learner has been brought up to date
-        self._unread = b""  # data for the next turn of the event loop
+        self._is_in_epoch = False  # whether this learner has received NEWLEADER
+        self._unread = b""  # data for a later turn of the event loop
+        self._unwritten = 0  # bytes that this learner has read since it last waited for its disk
+        self._backlog = Backlog(bus.history and bus.history.folder)
         self._has_begun = False  # whether the other server has sent its first packet
         self._bus = bus
         self._of_observer = of_observer
         self._reader = PacketReader(bus.longest)
-        self._early = b""  # data that arrived before this server knew that it leads
+        self._early = b""  # a caller's data, until its first packet is whole and this server knows that it leads
+        self._waits = False  # whether it waits for the latter
         self._out: list[bytes] = []
         self._received: Received | None = None
         self._snap: SNAP | None = None
@@ -121,40 +121,63 @@ class Connection(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         if self.transport is None or self.transport.is_closing():
             return  # TLS may still deliver what arrived before
+        if self._unread:
+            self._unread += data
+            return
+        if data and self._unwritten > MOST_UNWRITTEN:
+            self.transport.pause_reading()
+            self._unread, self._unwritten = data, 0
+            if not self._is_up_to_date:
+                self.tell(WriteSoFar(self._is_in_epoch))
+            self._bus.when_written(self._read_on)
+            return
         if self.learns and not self._is_up_to_date and len(data) > MOST_READ:
             self.transport.pause_reading()
             self._unread = data[MOST_READ:]
             asyncio.get_running_loop().call_soon(self._read_on)
             data = data[:MOST_READ]
+        if self.learns:
+            self._unwritten += len(data)
         self._take_in(data)
 
     def _read_on(self) -> None:
-        """Process the rest of the data in the next turn: a leader may send 20,000 transactions at once."""
+        """Process the rest of the data in a later turn: a leader may send 20,000 transactions at once."""
         unread, self._unread = self._unread, b""
         if self.transport is not None and not self.transport.is_closing():
             self.transport.resume_reading()
             self.data_received(unread)
 
     def _take_in(self, data: bytes) -> None:
-        if self._of_observer and self.peer is None and not self._bus.follows():
-            self.hang_up()  # the observer can try another follower
-            return
-        if self.peer is None and not self._of_observer and not self._bus.leads():
-            self._early += data  # if refused, the learner would start another election
-            if len(self._early) > MOST_EARLY:
-                self.hang_up()
-            return
         if self.learns and not self._is_up_to_date:
             self._tell_of_more()
         try:
+            if self.peer is None:
+                data = self._gather(data)
             while data:
                 data = self._take(data)
         except PeerError as error:
-            host, port = ((self.transport and self.transport.get_extra_info("peername")) or ("", 0))[:2]
-            LOG.warning("quorum: closing the connection to %s: %s", self.peer or f"{host}:{port}", error)
+            if self.introduction.done() or self.learns:
+                LOG.warning("quorum: closing the connection to %s: %s", self.peer, error)
+            else:
+                self.introduction.set_exception(error)  # the port logs it, unless strangers have made it log too much
             self.hang_up()
         except OSError as error:
             self._bus.failed(error)
+
+    def _gather(self, data: bytes) -> bytes:
+        """Return a caller's data once it has a whole first packet, and this server can take it. Raises PeerError."""
+        if self._of_observer and not self._bus.follows():
+            self.hang_up()  # the observer can try another follower
+            return b""
+        self._early += data
+        self._waits = not self._of_observer and not self._bus.leads()  # if refused, it would start another election
+        beginning = self._early[:MOST_EARLY]
+        if not self._waits and next(PacketReader(MOST_EARLY).feed(beginning), None) is not None:
+            data, self._early = self._early, b""
+            return data
+        if len(self._early) > MOST_EARLY:
+            raise PeerError(f"it sends more than {MOST_EARLY} bytes before it has been accepted as a learner")
+        return b""
 
     def stop_waiting(self) -> None:
         """Close this connection if a learner has introduced itself at the moment at which this server lost its role."""
@@ -163,9 +186,9 @@ class Connection(asyncio.Protocol):
 
     def go_on(self) -> None:
         """Process the data that arrived before this server knew that it leads."""
-        early, self._early = self._early, b""
-        if early:
-            self.data_received(early)
+        if self._waits:
+            self._waits = False
+            self.data_received(b"")
 
     def connection_lost(self, error: Exception | None) -> None:
         for task in self._sending, self._reading:
@@ -174,8 +197,14 @@ class Connection(asyncio.Protocol):
         self._sending = self._reading = None  # a cancelled task refers to the tree that it was to send
         if self._received is not None:
             self._received.drop()
+        self._backlog.close()
         self.resume_writing()
+        self._end_introduction()
         self._bus.lost(self)
+
+    def _end_introduction(self) -> None:
+        if not self.introduction.done():
+            self.introduction.set_result(None)
 
     def pause_writing(self) -> None:
         """Wait until the other server has read most of what waits for it."""
@@ -217,6 +246,7 @@ class Connection(asyncio.Protocol):
         for word in self._reader.feed(data):
             if self.peer is None:
                 self.peer = self._introduced(word)
+                self._end_introduction()
                 self.number = self._bus.next_number()
                 self._bus.adopt(self.peer, self)
                 self.tell(Connect(self.number))
@@ -226,6 +256,7 @@ class Connection(asyncio.Protocol):
                 role = "leader" if self.learns else "learner"
                 raise PeerError(f"it sends {type(word).__name__}, which is unexpected from a {role}")
             self._has_begun = True
+            self._is_in_epoch |= type(word) is NEWLEADER
             self._is_up_to_date |= type(word) is UPTODATE
             if type(word) is SNAP:
                 self._snap, self._received = word, self._bus.receive_snapshot()
@@ -261,6 +292,8 @@ class Connection(asyncio.Protocol):
             raise PeerError(f"it says that it is server {word.sid}")
         if not 0 <= word.zxid.epoch < LAST_EPOCH:
             raise PeerError(f"it says that it has accepted epoch {word.zxid.epoch}")
+        if word.sid not in self._bus.known.members and len(self._bus.guests() - {address_of(word.sid)}) >= MOST_GUESTS:
+            raise PeerError(f"it is not in the configuration, and {MOST_GUESTS} such servers are connected already")
         return address_of(word.sid)
 
     def _take_tree(self, data: bytes, received: Received) -> bytes:
@@ -292,21 +325,36 @@ class Connection(asyncio.Protocol):
             self._begin_to_send(word.state.pieces(), SIGNATURE)
 
     def _begin_to_send(self, pieces: AsyncGenerator[bytes], end: bytes = b"") -> None:
-        """Send a tree or a long history in pieces, so that clients are served between them."""
-        self.write()
+        """Send the output, and then a tree or a long history in pieces, so that clients are served between them."""
+        out, self._out = self._out, []
+        self._give(b"".join(out))
         self._sending = asyncio.create_task(self._send_pieces(pieces, end))
 
     def write(self) -> None:
-        """Send the output, unless a tree or a history is still being sent."""
-        if self._out and self._sending is None and self.transport is not None:
-            out, self._out = self._out, []
-            if not self.transport.is_closing():
-                self._give(b"".join(out))
+        """Send the output. It waits in the backlog if pieces are being sent, or if the send buffer is full."""
+        out, self._out = self._out, []
+        if not out or self.transport is None or self.transport.is_closing():
+            return
+        if self._sending is None and self.transport.get_write_buffer_size() <= MOST_UNSENT:
+            self._give(b"".join(out))
+            return
+        try:
+            self._backlog.add(out)
+        except OSError as error:
+            self._fail_to_send(error)
+        if self._sending is None:
+            self._sending = asyncio.create_task(self._send_pieces(self._backlog.pieces(), b""))
+
+    def _fail_to_send(self, error: OSError) -> None:
+        assert self.transport is not None
+        LOG.warning("quorum: the tree or the packets for %s could not be written: %s", self.peer, error)
+        self.transport.close()
 
     def _give(self, data: bytes) -> None:
         assert self.transport is not None
-        self._given += len(data)
-        self.transport.write(data)
+        if not self.transport.is_closing():
+            self._given += len(data)
+            self.transport.write(data)
 
     async def _send_pieces(self, pieces: AsyncGenerator[bytes], end: bytes) -> None:
         assert self.transport is not None
@@ -319,12 +367,10 @@ class Connection(asyncio.Protocol):
                         return
                     self._give(piece)
         except OSError as error:
-            LOG.warning("quorum: the tree for %s could not be written: %s", self.peer, error)
-            self.hang_up()
+            self._fail_to_send(error)
             return
         self._give(end)
-        self._sending = None
-        self.write()
+        self._sending = asyncio.create_task(self._send_pieces(self._backlog.pieces(), b"")) if self._backlog else None
 
     def hang_up(self) -> None:
         """Send the output, then close the connection."""

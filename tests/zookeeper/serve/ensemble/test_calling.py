@@ -6,8 +6,12 @@ import asyncio
 import socket
 from contextlib import ExitStack
 
-from consensus_lab.zookeeper.serve.ensemble.calling import first_to_answer
+import pytest
+
+from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
+from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver
 from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from tests.patience import PATIENCE
 
 
 def test_an_address_that_is_cut_off_does_not_keep_the_others_waiting() -> None:
@@ -18,13 +22,15 @@ def test_an_address_that_is_cut_off_does_not_keep_the_others_waiting() -> None:
             caller.setblocking(False)
             caller.connect_ex(silent.getsockname())
         there = open_sockets.enter_context(socket.create_server(("127.0.0.1", 0)))
-        found = asyncio.run(first_to_answer([silent.getsockname(), there.getsockname()]))
-        assert found is not None
-        called, host = found
+        found = asyncio.run(first_to_answer([silent.getsockname(), there.getsockname()], Resolver(), PATIENCE))
+        called, place = found
         with called:
-            assert host == "127.0.0.1"
+            assert place == there.getsockname()
             assert called.getpeername() == there.getsockname()
 
 
 def test_nobody_answers_where_all_refuse() -> None:
-    assert asyncio.run(first_to_answer([("127.0.0.1", port) for port in free_ports(2, ())])) is None
+    places = [("127.0.0.1", port) for port in free_ports(2, ())]
+    with pytest.raises(Unreachable) as raised:
+        asyncio.run(first_to_answer(places, Resolver(), PATIENCE))
+    assert str(raised.value) == "; at ".join(f"{host}:{port}: Connection refused" for host, port in places)

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State
+from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
 
-LOOKS, LEADS = (Notification(state, NOBODY, 1) for state in (State.LOOKING, State.LEADING))
+LOOKS, LEADS = (ReceivedVote(Notification(state, NOBODY, 1), "version=1") for state in (State.LOOKING, State.LEADING))
 
 
-def heard_by(*follows: bool) -> tuple[EarlyVotes, list[tuple[str, Notification]], list[Callable[[], None]]]:
+def heard_by(*follows: bool) -> tuple[EarlyVotes, list[tuple[str, ReceivedVote]], list[Callable[[], None]]]:
     """What a server does with votes, those that reach its process, and what it will do later."""
     answers = iter(follows)
-    delivered: list[tuple[str, Notification]] = []
+    delivered: list[tuple[str, ReceivedVote]] = []
     later: list[Callable[[], None]] = []
     votes = EarlyVotes(
         lambda: next(answers), lambda sender, vote: delivered.append((sender, vote)), lambda wait, do: later.append(do)

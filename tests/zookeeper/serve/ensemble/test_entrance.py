@@ -2,13 +2,19 @@
 
 import asyncio
 
-from consensus_lab.zookeeper.serve.ensemble.links import MOST_UNREAD, Entrance
+from consensus_lab.zookeeper.serve.ensemble.network.entrance import MOST_UNREAD, Entrance
 
 
 class Wire(asyncio.Transport):
     """A transport that knows whether it reads."""
 
     reads = True
+
+    def get_extra_info(self, name: str, default: object = None) -> object:
+        return default
+
+    def is_closing(self) -> bool:
+        return False
 
     def pause_reading(self) -> None:
         self.reads = False
