@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.zookeeper.core.ephemeral_type import MAX_EXTENDED_SERVER_ID
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import Property, text_of
 from consensus_lab.zookeeper.serve.configuration.value_kinds import FLAG, PORT_OR_NONE, Kind, number
@@ -46,8 +47,11 @@ class Ensemble:
         return self.membership.members[self.sid]
 
 
-def read_ensemble(given: Mapping[str, Property], data_dir: Path) -> Ensemble | None:
-    """Return the ensemble that these keys describe, or None for a standalone server. Raises BadInput."""
+def read_ensemble(given: Mapping[str, Property], data_dir: Path, *, extended: bool = False) -> Ensemble | None:
+    """Return the ensemble that these keys describe, or None for a standalone server. Raises BadInput.
+
+    `extended` is the value of extendedTypesEnabled.
+    """
     lines = [(key, item) for key, item in given.items() if key.partition(".")[0] in ("server", "group", "weight")]
     lines += [(key, item) for key, item in given.items() if key == "version"]
     alone = given.get("standaloneEnabled")
@@ -62,6 +66,11 @@ def read_ensemble(given: Mapping[str, Property], data_dir: Path) -> Ensemble | N
             raise BadInput(f"{lines[0][1].where}: there are observers, and fewer than two servers that vote")
         return None
     sid = read_myid(data_dir / "myid", membership)
+    if extended and sid > MAX_EXTENDED_SERVER_ID:
+        raise BadInput(
+            f"{data_dir / 'myid'}: this server is {sid}, and with extendedTypesEnabled=true the highest number is "
+            f"{MAX_EXTENDED_SERVER_ID}: a session id begins with its server's number, and 255 there marks a time to live"
+        )
     where = lines[0][1].where
     init, sync = required(given, "initLimit", where), required(given, "syncLimit", where)
     connect = read(given["connectToLearnerMasterLimit"], number()) if "connectToLearnerMasterLimit" in given else 0
@@ -77,7 +86,7 @@ def read_ensemble(given: Mapping[str, Property], data_dir: Path) -> Ensemble | N
         observer_port=max(read(given["observerMasterPort"], PORT_OR_NONE), 0) if "observerMasterPort" in given else 0,
         protection=read_protection(given, partial(is_on, given)),
         may_be_one=not may_be_alone,
-        remarks=tuple(remarks_on_role(given, membership.members[sid])),
+        remarks=(*remarks_on_role(given, membership.members[sid]), *remarks_on_numbers(membership, where, extended)),
     )
 
 
@@ -122,12 +131,23 @@ def read_myid(path: Path, membership: Membership) -> int:
     except OSError as error:
         raise BadInput(f"{path}: which server this is cannot be read: {error.strerror}; one of {known}") from None
     first = text.partition("\n")[0].strip().removeprefix("+")  # only the first line counts
-    if not first.isdecimal() or int(first) not in membership.members:
+    if not first.isdecimal() or len(first) > 100 or int(first) not in membership.members:
         raise BadInput(
             f"{path}: this server is {cited(first)}, and the configuration knows the servers {known}; if it was "
             "removed from the ensemble and shall join again, add its line server.N"
         )
     return int(first)
+
+
+def remarks_on_numbers(membership: Membership, where: str, extended: bool) -> Iterator[str]:
+    """Yield messages for the log about numbers that do not fit into the first byte of a session id."""
+    by_byte: dict[int, int] = {}
+    for sid in sorted(membership.members):
+        first = by_byte.setdefault(sid & 0xFF, sid)
+        if extended and sid > MAX_EXTENDED_SERVER_ID:
+            yield f"{where}: with extendedTypesEnabled=true, server {sid} cannot start; use the numbers 1 to 254"
+        elif first != sid:
+            yield f"{where}: the servers {first} and {sid} may give out the same session ids; use the numbers 1 to 255"
 
 
 def remarks_on_role(given: Mapping[str, Property], me: Member) -> Iterator[str]:
