@@ -152,7 +152,7 @@ def test_a_leader_goes_on_if_it_has_no_memory_for_a_child(
             assert await ensemble.create("/there") == 0
 
     asyncio.run(story())
-    assert any("the tree for n4 could not be written" in said for said in caplog.messages)
+    assert any("the tree or the packets for n4 could not be written" in said for said in caplog.messages)
 
 
 @pytest.mark.parametrize("begun", [False, True])
