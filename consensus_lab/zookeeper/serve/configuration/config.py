@@ -103,7 +103,8 @@ def read_config(path: Path, jvmflags: str = "") -> Config:
             f"{'; keys without effect: ' if config.strangers else ''}{', '.join(config.strangers)}"
         )
     config = replace(config, settings=without_port_0(config.settings))
-    config = replace(config, ensemble=read_ensemble(with_dynamic(given), config.settings.data_dir))
+    ensemble = read_ensemble(with_dynamic(given), config.settings.data_dir, extended=config.settings.extended_types)
+    config = replace(config, ensemble=ensemble)
     if config.ensemble is not None and config.settings.reconfig_enabled:
         config = replace(config, ensemble=replace(config.ensemble, proposed=read_proposed(path)))
     config = replace(config, settings=with_own_client_address(config.settings, given, config.ensemble))
