@@ -1,5 +1,19 @@
 """ZooKeeper's client on real sockets: ``async with connect("127.0.0.1:2181") as zk:``."""
 
-from consensus_lab.zookeeper.connect.connection import NoServer, connect
+from consensus_lab.zookeeper.connect.client import Client, KazooClient, connect
+from consensus_lab.zookeeper.connect.errors import ConfigurationError, NoServer
+from consensus_lab.zookeeper.connect.retry import ForceRetryError, KazooRetry, RetryFailedError
+from consensus_lab.zookeeper.connect.watches import ChildrenWatch, DataWatch
 
-__all__ = ["NoServer", "connect"]
+__all__ = [
+    "ChildrenWatch",
+    "Client",
+    "ConfigurationError",
+    "DataWatch",
+    "ForceRetryError",
+    "KazooClient",
+    "KazooRetry",
+    "NoServer",
+    "RetryFailedError",
+    "connect",
+]

@@ -4,35 +4,31 @@ from __future__ import annotations
 
 import asyncio
 import random
-import ssl
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Coroutine, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
+from functools import partial
 from itertools import count
-from typing import Any, cast
+from typing import Any, NoReturn, cast
 
-from consensus_lab.zookeeper.client.api import ZooKeeper
-from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn, WrongReply
+from consensus_lab.zookeeper.client import operations
+from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, AuthInfo, ClientCnxn, ClientSession, WrongReply
 from consensus_lab.zookeeper.client.connect_string import ConnectStringParser, ServerAddress
-from consensus_lab.zookeeper.client.errors import ZookeeperError
+from consensus_lab.zookeeper.client.errors import AuthFailedError, ConnectionClosedError, ZookeeperError
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState, WatchedEvent
-from consensus_lab.zookeeper.connect.sasl_options import login
+from consensus_lab.zookeeper.connect.answer import Answer
+from consensus_lab.zookeeper.connect.callbacks import InOrder
+from consensus_lab.zookeeper.connect.errors import NoServer
+from consensus_lab.zookeeper.connect.obstacles import SHORT, LongRequests, Refusals, served_zxid
+from consensus_lab.zookeeper.connect.options import RECONNECTING, Options, connect_string, parsed
+from consensus_lab.zookeeper.connect.retry import RetryFailedError
 from consensus_lab.zookeeper.connect.writer_search import find_writer
 from consensus_lab.zookeeper.wire.jute import JuteError
 
-SHORTEST_PAUSE, LONGEST_PAUSE = 0.05, 1.0
-"""The limits in seconds of a pause that grows after each round through the servers.
-
-It is also random, so that clients that lost the same server do not all reconnect at once.
-"""
 CLEANING_UP = 1.0
-"""Seconds that the end of a `connect` block waits for work in the background, such as to put an element back."""
-
-
-class NoServer(ConnectionError):
-    """No server accepted the client in time."""
+"""Seconds that the end of a `connect` block waits for callbacks, and for work such as to put an element back."""
 
 
 class Socket(asyncio.Protocol):
@@ -40,7 +36,7 @@ class Socket(asyncio.Protocol):
 
     def __init__(self, client: Connection) -> None:
         self._client = client
-        self.lost: asyncio.Future[None] = client.loop.create_future()
+        self.lost: asyncio.Future[Exception | None] = client.loop.create_future()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
@@ -53,40 +49,56 @@ class Socket(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         if not self.lost.done():
-            self.lost.set_result(None)
+            self.lost.set_result(error)
+
+
+def _not_started() -> NoReturn:
+    raise ConnectionClosedError(
+        "the client is not started: write `async with connect(...) as zk:` or `await zk.start()`"
+    )
 
 
 class Connection:
-    """Gives one client its sockets, clock and random numbers. `timeout` is the session's, in seconds."""
+    """Gives one client its sockets, clock and random numbers. It needs an event loop only from `begin` on."""
 
-    def __init__(
-        self,
-        servers: str,
-        timeout: float,
-        *,
-        name: str = "",
-        read_only: bool = False,
-        sasl_options: Mapping[str, str] | None = None,
-        tls: ssl.SSLContext | None = None,
-    ) -> None:
-        self.loop = asyncio.get_running_loop()
-        parser = ConnectStringParser(servers)
-        hosts = HostProvider(random.sample(parser.servers, len(parser.servers)))
-        sasl = None if sasl_options is None else login(sasl_options)
-        self.cnxn = ClientCnxn(hosts, self, round(timeout * 1000), chroot=parser.chroot, read_only=read_only, sasl=sasl)
-        self.cnxn.event_thread.default_watchers[self._search] = None
-        self.send_thread = SendThread(self.cnxn)
-        self.zk = ZooKeeper(self.cnxn, self.send_thread, self)
-        self.me = self._name = name
-        self.future = self.loop.create_future
+    loop: asyncio.AbstractEventLoop
+
+    def __init__(self, options: Options) -> None:
+        self._options = options
+        parser, timeout = parsed(options.hosts), round(options.timeout * 1000)
+        self.cnxn = cnxn = ClientCnxn(
+            self.provider(parser),
+            self,
+            timeout,
+            chroot=parser.chroot,
+            read_only=bool(options.read_only),
+            sasl=options.sasl,
+        )
+        cnxn.state = KeeperState.CLOSED
+        self.send_thread = SendThread(cnxn)
+        # Listeners have a queue of their own: a watcher may wait for a server, and that must not delay SUSPENDED.
+        self.watchers, self.listeners = InOrder("a watcher", options.log), InOrder("a listener", options.log)
+        cnxn.event_thread.run_later, cnxn.event_thread.logger = self.watchers.add, options.log
+        cnxn.event_thread.default_watchers[self._changed] = None
+        self.me = options.name
+        self.future: Callable[[], Answer] = _not_started
+        self.wanted = False  # whether the program wants a session: it has started the client, and not closed it
+        self.was_served = False  # in this session
+        self.server: ServerAddress | None = None  # of the last connection
         self._numbers = count(1)
+        self._resumed = options.client_id  # the session to ask for first
         self._background: set[asyncio.Task[None]] = set()
-        self._tls = tls
         self._socket: Socket | None = None
         self._running: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._searching: asyncio.Task[None] | None = None  # for a server that can write
         self._writer: ServerAddress | None = None  # such a server, until the client connects to it
+        self._long_requests = LongRequests()
+        self._refusals = Refusals(0.0)
+
+    def provider(self, parser: ConnectStringParser) -> HostProvider:
+        servers = parser.servers
+        return HostProvider(random.sample(servers, len(servers)) if self._options.randomize_hosts else servers)
 
     # -- the interface for the client --------------------------------------------------------------------------------
 
@@ -108,10 +120,15 @@ class Connection:
     def in_background(self, work: Coroutine[Any, Any, object]) -> None:
         if self.cnxn.state in ENDED:
             work.close()
-            return
-        task = self.loop.create_task(self._finish(work))
+        else:
+            self.keep(self._finish(work))
+
+    def keep(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run a task that ends with the client, at the latest."""
+        task = self.loop.create_task(work)
         self._background.add(task)  # the event loop itself does not keep its tasks
         task.add_done_callback(self._background.discard)
+        return task
 
     @staticmethod
     async def _finish(work: Coroutine[Any, Any, object]) -> None:
@@ -125,33 +142,119 @@ class Connection:
         """For the `timeout` of a recipe, which cannot import asyncio."""
         return asyncio.timeout(seconds)
 
+    # -- sessions ----------------------------------------------------------------------------------------------------
+
+    def begin(self) -> None:
+        """Begin a session, unless there is one. So tasks that have all met the same expiry get the same new session."""
+        cnxn, self.wanted = self.cnxn, True
+        if cnxn.state not in ENDED:
+            return
+        self.loop = asyncio.get_running_loop()
+        self.future = partial(Answer, loop=self.loop)
+        self.me = "-".join(filter(None, [self._options.name, uuid.uuid4().hex]))
+        self.was_served, cnxn.refusal, self._refusals = False, "", Refusals(self.loop.time())
+        known = {(info.scheme, info.credential.decode()) for info in cnxn.auth_infos}
+        for scheme, credential in self._options.credentials:
+            if (scheme, credential) not in known:
+                reply = self.future()
+                reply.add_done_callback(Answer.successful)  # the state tells of a refusal, so asyncio need not
+                cnxn.auth_infos.append(AuthInfo(scheme, credential.encode(), reply))
+        if self._running is not None and not self._running.done():
+            self._running.cancel()
+        self._running = self.loop.create_task(self._run(self._running))
+        cnxn.begin_again()
+
+    def renew(self) -> None:
+        """Begin a new session if the last one has expired, but only after every watcher and call has heard of that."""
+
+        def if_still_needed() -> None:
+            if self.wanted and self.cnxn.state is KeeperState.EXPIRED_SESSION:
+                self.begin()
+
+        self.loop.call_soon(self.loop.call_soon, if_still_needed)
+
     async def restart(self) -> None:
-        """Begin a session, and wait until a server accepts it. Raises AuthFailedError.
+        """Begin a session, and wait until a server has accepted it and its logins. Raises AuthFailedError."""
+        cnxn, resuming = self.cnxn, self._options.client_id is not None
+        self.begin()
+        while cnxn.state not in SERVING and cnxn.state not in ENDED:
+            await self._next_change()
+            if cnxn.state is KeeperState.EXPIRED_SESSION and self.wanted and resuming and not self.was_served:
+                resuming = False
+                self._options.log.warning("the session of client_id has expired, so the client begins a new one")
+                self.begin()
+        if unproved := [cast(Answer, info.reply) for info in cnxn.auth_infos if not info.reply.done()]:
+            await asyncio.wait(unproved)
+        if cnxn.state is KeeperState.AUTH_FAILED:
+            raise AuthFailedError(cnxn.refusal or "the server refuses a login: its scheme is usually 'digest'")
+        if cnxn.state in ENDED:
+            raise ENDED[cnxn.state](cnxn.refusal)
 
-        Several tasks may call this after the same session has expired. They all get the same new session.
+    async def _next_change(self) -> None:
+        changed, watchers = asyncio.Event(), self.cnxn.event_thread.default_watchers
+
+        def tell(event: WatchedEvent) -> None:
+            changed.set()
+
+        watchers[tell] = None
+        try:
+            await changed.wait()
+        finally:
+            del watchers[tell]
+
+    async def start(self, patience: float) -> None:
+        """Like `restart`, but raises NoServer if that fails for so many seconds. After an error nothing runs."""
+        try:
+            async with asyncio.timeout(patience):
+                await self.restart()
+        except BaseException as error:
+            gave_up = isinstance(error, ConnectionClosedError) and self.cnxn.refusal
+            await self.stop(asyncio.current_task())
+            if gave_up or isinstance(error, TimeoutError):
+                servers = connect_string(self._options.hosts)
+                raise NoServer(f"no ZooKeeper server answers at {servers}{self._refusals.told()}") from None
+            raise
+
+    async def stop(self, caller: asyncio.Task[Any] | None) -> None:
+        """Close the session if a server can be reached, and stop all tasks, even if this call is cancelled.
+
+        Only the task of the `caller` goes on, which may be that of a callback.
         """
-        before = self._running
-        if before is not None:
-            await asyncio.wait([before])
-        if self._running is before:
-            self.me = "-".join(filter(None, [self._name, uuid.uuid4().hex]))
-            self.cnxn.begin_again()
-            self._running = self.loop.create_task(self._run())
-        if self.cnxn.state not in SERVING:
-            with suppress(*ENDED.values()):  # the reason for the end follows
-                await self.zk.state_change()
-        if self.cnxn.state in ENDED:
-            raise ENDED[self.cnxn.state](self.cnxn.refusal)
+        self.wanted = False
+        try:
+            await self._let_finish(caller)
+            if self.cnxn.state in SERVING:
+                with suppress(ZookeeperError, TimeoutError):
+                    async with asyncio.timeout(self.cnxn.session.timeout / 1000):
+                        await self.cnxn.queue_packet(operations.close_session())
+            self._close()
+            await self._let_finish(caller, only=(self.watchers.task, self.listeners.task))  # they hear of the end
+        finally:
+            self._close()
+            self.watchers.drop_waiting()
+            self.listeners.drop_waiting()
+            tasks = _alive((*self._background, self.watchers.task, self.listeners.task, self._running), caller)
+            for task in tasks:
+                task.cancel()
+            if tasks:
+                await asyncio.wait(tasks)
 
-    # -- from a server that can only read to one that can write ------------------------------------------------------
+    def _close(self) -> None:
+        if self.cnxn.state not in ENDED:  # no server has answered: the calls that still wait get no answer either
+            self.cnxn.end(KeeperState.CLOSED)
 
-    def _search(self, event: WatchedEvent) -> None:
-        """Begin the search if this server can only read. It ends with the connection."""
+    async def _let_finish(self, caller: object, only: tuple[asyncio.Task[None] | None, ...] = ()) -> None:
+        if tasks := _alive(only or (*self._background, self.watchers.task), caller):
+            await asyncio.wait(tasks, timeout=CLEANING_UP)
+
+    def _changed(self, event: WatchedEvent) -> None:
+        """If this server can only read, begin to search for one that can write. That ends with the connection."""
+        self.was_served |= event.state in SERVING
         if event.state is KeeperState.CONNECTED_RO:
             self._searching = self.loop.create_task(self._move_to_writer())
 
     async def _move_to_writer(self) -> None:
-        self._writer = await find_writer(self.cnxn.hosts, self._tls)
+        self._writer = await find_writer(self.cnxn.hosts, self._options.context)
         self.hang_up()
 
     # -- sockets -----------------------------------------------------------------------------------------------------
@@ -167,34 +270,59 @@ class Connection:
             self._socket.transport.write(frame)
         self._timer = self.loop.call_later(max(pause, 0.001), self._tick)
 
-    async def _run(self) -> None:
-        """Keep the client connected until its session is over."""
-        pause = SHORTEST_PAUSE
-        while self.cnxn.state not in ENDED:
-            server, tried_all = self.cnxn.hosts.next() if self._writer is None else (self._writer, False)
+    async def _run(self, before: asyncio.Task[None] | None) -> None:
+        """Keep the client connected until its session is over. `before` did that for the last session."""
+        cnxn, retry = self.cnxn, self._options.reconnecting
+        if before is not None and not before.done():
+            await asyncio.wait([before])
+        if self._resumed is not None:
+            cnxn.session, cnxn.has_found_writer = ClientSession(cnxn.wished_timeout, *self._resumed), True
+            self._resumed = None
+        pauses = retry.pauses()
+        while cnxn.state not in ENDED:
+            server, tried_all = cnxn.hosts.next() if self._writer is None else (self._writer, False)
             self._writer = None
-            if tried_all:
-                await asyncio.sleep(random.uniform(pause / 2, pause))
-                pause = min(pause * 2, LONGEST_PAUSE)
-            try:
-                async with asyncio.timeout(self.cnxn.wished_timeout / 1000 / len(self.cnxn.hosts)):
-                    _, socket = await self.loop.create_connection(
-                        lambda: Socket(self), server.host, server.port, ssl=self._tls
-                    )
-            except (OSError, TimeoutError):
-                continue
-            if self.cnxn.state in ENDED:  # it was closed in the meantime
-                socket.transport.abort()
-            elif await self._talk(socket):
-                pause = SHORTEST_PAUSE
+            if tried_all and not self._refusals.errors:  # the only server was lost just now
+                await RECONNECTING.pause(RECONNECTING.pauses())
+            elif tried_all:
+                try:
+                    await retry.pause(pauses)
+                except RetryFailedError:
+                    self._give_up(KeeperState.CLOSED, f"connection_retry has run out{self._refusals.told()}")
+                    return
+            if await self._visit(server):
+                pauses, self._refusals = retry.pauses(), Refusals(self.loop.time())
+            elif cnxn.state not in ENDED:
+                await self._give_up_if_in_vain(server)
 
-    async def _talk(self, socket: Socket) -> bool:
-        """Use one socket until it is lost. Return whether the server accepted the client."""
+    async def _visit(self, server: ServerAddress) -> bool:
+        """Use one server until it is lost. Return whether it accepted the client."""
+        try:
+            async with asyncio.timeout(self.cnxn.wished_timeout / 1000 / len(self.cnxn.hosts)):
+                _, socket = await self.loop.create_connection(
+                    lambda: Socket(self), server.host, server.port, ssl=self._options.context
+                )
+        except (OSError, UnicodeError) as error:  # the second for a name that no host can have
+            self._refusals.errors[server] = error
+            return False
+        if self.cnxn.state in ENDED:  # it was closed in the meantime
+            socket.transport.abort()
+            return False
+        self.server = server
+        self._refusals.errors[server] = await self._talk(socket)
+        served, watches = self.cnxn.state in SERVING, self.cnxn.watch_manager
+        if self.send_thread.unanswered_watches:  # the server's limit may be below the size of one SetWatches
+            watches.most_told = max(watches.most_told // 2, SHORT // 4)
+        self._long_requests.blame(self.cnxn.pending_queue, self.send_thread.longest_answered)
+        self.cnxn.disconnected()
+        return served
+
+    async def _talk(self, socket: Socket) -> Exception | None:
         self._socket = socket
         socket.transport.write(self.send_thread.greet(self.loop.time()))
         self._tick()
         try:
-            await socket.lost
+            return await socket.lost
         finally:
             if self._timer is not None:
                 self._timer.cancel()
@@ -203,51 +331,30 @@ class Connection:
                 self._searching = None
             socket.transport.abort()
             self._socket = None
-        served = self.cnxn.state in SERVING
-        self.cnxn.disconnected()
-        return served
 
-    async def stop(self) -> None:
-        """Close the session if a server can be reached, and stop all tasks, even if this call is cancelled."""
-        try:
-            if self._background:
-                await asyncio.wait(self._background, timeout=CLEANING_UP)
-            with suppress(ZookeeperError, TimeoutError):
-                async with asyncio.timeout(self.cnxn.session.timeout / 1000):
-                    await self.zk.close()
-        finally:
-            if self.cnxn.state not in ENDED:  # no server has answered: the calls that still wait get no answer either
-                self.cnxn.end(KeeperState.CLOSED)
-            tasks = [*self._background, *([] if self._running is None else [self._running])]
-            for task in tasks:
-                task.cancel()
-            if tasks:
-                await asyncio.wait(tasks)
+    async def _give_up_if_in_vain(self, server: ServerAddress) -> None:
+        """End a session that no server will ever take. While it may still be alive, the client keeps trying.
+
+        Without a quorum a session can outlive any time. But a server that serves others has a leader, and a leader ends
+        every session that is silent for its timeout. The server cannot say so if it is behind the client: it hangs up.
+        """
+        cnxn, refusals = self.cnxn, self._refusals
+        if self.was_served and self.loop.time() - refusals.since < cnxn.session.timeout / 1000:
+            return
+        if refusals.all_refuse_tls(cnxn.hosts.servers):
+            self._give_up(KeeperState.CLOSED, f"no server accepts the client{refusals.told()}")
+        elif cnxn.last_zxid and isinstance(refusals.errors.get(server), ConnectionResetError | None):
+            zxid = await served_zxid(server, self._options.context)
+            if zxid is not None and zxid < cnxn.last_zxid and cnxn.state not in ENDED:
+                told = f"{server} is at zxid {zxid:#x}, but the client has seen {cnxn.last_zxid:#x}: data was lost"
+                self._give_up(KeeperState.EXPIRED_SESSION, told)
+
+    def _give_up(self, state: KeeperState, reason: str) -> None:
+        if self.was_served:
+            self._options.log.warning("the session is given up: %s", reason)
+        self.cnxn.refusal = reason
+        self.cnxn.end(state)
 
 
-@asynccontextmanager
-async def connect(
-    servers: str = "127.0.0.1:2181",
-    timeout: float = 10.0,  # noqa: ASYNC109 - the session's, not this call's
-    *,
-    patience: float = 15.0,
-    **options: Any,
-) -> AsyncIterator[ZooKeeper]:
-    """Return a client for the duration of a block: ``async with connect("host1:2181,host2:2181/app") as zk:``.
-
-    `timeout` is how long the session outlives a lost connection, and `patience` how long to look for a first server,
-    both in seconds. `name` is the beginning of the client's own name, `zk.me`. `read_only=True` also accepts a server
-    that cannot write now, until the client finds one that can; `tls` is an ssl.SSLContext. `sasl_options` are kazoo's:
-    ``{"mechanism": "DIGEST-MD5", "username": "alice", "password": "secret"}``.
-    Raises NoServer, AuthFailedError, and BadInput for invalid server addresses or options.
-    """
-    connection = Connection(servers, timeout, **options)
-    try:
-        try:
-            async with asyncio.timeout(patience):
-                await connection.restart()
-        except TimeoutError:
-            raise NoServer(f"no ZooKeeper server answers at {servers}") from None
-        yield connection.zk
-    finally:
-        await connection.stop()
+def _alive(tasks: tuple[asyncio.Task[None] | None, ...], but: object) -> list[asyncio.Task[None]]:
+    return [task for task in tasks if task is not None and task is not but and not task.done()]

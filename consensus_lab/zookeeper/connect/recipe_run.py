@@ -17,7 +17,7 @@ import consensus_lab
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.client.critical_section import OBSERVER
-from consensus_lab.zookeeper.connect.connection import connect
+from consensus_lab.zookeeper.connect.client import connect
 from consensus_lab.zookeeper.simulation.cast import declared
 
 DONE = "done"
@@ -173,7 +173,9 @@ def _unheard(context: dict[str, Any]) -> str:
 
 def _remedy(error: Exception) -> str:
     """Return what to write if a recipe has used a call as if it were the answer."""
-    used = isinstance(error, TypeError | AttributeError) and re.search(r"'(_asyncio\.Future|coroutine)'", str(error))
+    used = isinstance(error, TypeError | AttributeError) and re.search(
+        r"'(_asyncio\.Future|Answer|coroutine)'", str(error)
+    )
     return tr(": a call to ZooKeeper was used without its answer: write `await` before it") if used else ""
 
 

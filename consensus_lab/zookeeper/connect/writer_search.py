@@ -12,6 +12,7 @@ from contextlib import suppress
 
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider
+from consensus_lab.zookeeper.connect.words import ask
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.1, 60.0
 """Seconds between two questions. The pause doubles each time."""
@@ -32,12 +33,6 @@ async def find_writer(hosts: HostProvider, tls: ssl.SSLContext | None) -> Server
 
 async def can_write(server: ServerAddress, tls: ssl.SSLContext | None) -> bool:
     """Ask one server. It does not matter why a server gives no answer."""
-    with suppress(OSError, TimeoutError):
-        async with asyncio.timeout(PATIENCE):
-            reader, writer = await asyncio.open_connection(server.host, server.port, ssl=tls)
-            try:
-                writer.write(b"isro")
-                return await reader.read(len(b"rw")) == b"rw"
-            finally:
-                writer.transport.abort()
+    with suppress(OSError):
+        return (await ask(server, b"isro", tls, PATIENCE)).startswith("rw")
     return False

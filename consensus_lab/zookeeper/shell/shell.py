@@ -19,7 +19,7 @@ from consensus_lab import __version__
 from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.harmless import harmless
 from consensus_lab.zookeeper.client import KeeperState, SessionExpiredError, ZooKeeper, ZookeeperError
-from consensus_lab.zookeeper.connect.connection import NoServer, connect
+from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.shell import commands, drawing, rights, text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
 
@@ -84,6 +84,7 @@ class Shell:
 
     def _connect(self) -> None:
         self._client = connect(self.servers, timeout=30.0, **self._options)
+        self._client.repairs_paths = False
         self.context = Context(self._ask(self._opened()), self._show)
 
     async def _opened(self) -> ZooKeeper:

@@ -17,7 +17,6 @@ from consensus_lab.zookeeper.client import (
     ZooKeeper,
 )
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.connect.connection import Connection
 from consensus_lab.zookeeper.connect.recipe_run import LATE, run_recipe
 from consensus_lab.zookeeper.recipes.exactly_once import create_numbered, delete_once
 from consensus_lab.zookeeper.recipes.locks import Lock
@@ -117,10 +116,9 @@ def test_a_client_is_closed_although_nobody_waits_for_that() -> None:
 
         server = await asyncio.start_server(serve, "127.0.0.1", 0)
         async with asyncio.timeout(PATIENCE):
-            connection = Connection(f"127.0.0.1:{server.sockets[0].getsockname()[1]}", 10)
-            await connection.restart()
-            await cancel_during(connection.zk, connection.stop(), OpCode.close_session)
-            assert connection.zk.client_state is KeeperState.CLOSED
+            zk = await connect(f"127.0.0.1:{server.sockets[0].getsockname()[1]}", 10)
+            await cancel_during(zk, zk.__aexit__(), OpCode.close_session)
+            assert zk.client_state is KeeperState.CLOSED
             await left.wait()
         server.close()
 

@@ -26,8 +26,7 @@ from kazoo.handlers.threading import KazooTimeoutError
 from consensus_lab.grading.servers.ensemble_clients import SESSION, session
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZooKeeper, again
-from consensus_lab.zookeeper.connect import NoServer
-from consensus_lab.zookeeper.connect.connection import connect
+from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.recipe_run import OURS
 from consensus_lab.zookeeper.recipes.locks import Lock
 

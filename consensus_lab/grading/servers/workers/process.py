@@ -25,8 +25,7 @@ from consensus_lab.language.catalogue import choose as choose_language
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.client import ZooKeeper
-from consensus_lab.zookeeper.connect import NoServer
-from consensus_lab.zookeeper.connect.connection import connect
+from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.recipe_run import OURS
 from consensus_lab.zookeeper.recipes.exactly_once import create_once
 

@@ -28,7 +28,7 @@ from consensus_lab.grading.servers.workers.process import BEAT, create_nodes, ho
 from consensus_lab.grading.servers.workers.watch import Member, Watch
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.connect.connection import connect
+from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
 
 ROLES = {"m1": MASTER, "m2": MASTER, "w1": WORKER, "w2": WORKER, "w3": WORKER}

@@ -1,0 +1,307 @@
+"""The client that a program gets on real sockets: the pure `ZooKeeper`, and all else that users of kazoo expect."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import warnings
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from contextlib import suppress
+from typing import Any, Self
+
+from kazoo.exceptions import KazooException
+
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.client import (
+    ConnectionLoss,
+    KazooState,
+    KeeperState,
+    NoAuthError,
+    SessionExpiredError,
+    Transaction,
+    WatchedEvent,
+    ZooKeeper,
+    operations,
+)
+from consensus_lab.zookeeper.client.api import Listener
+from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.client.connect_string import ServerAddress
+from consensus_lab.zookeeper.client.watch_manager import Watching
+from consensus_lab.zookeeper.connect import watches
+from consensus_lab.zookeeper.connect.answer import begun
+from consensus_lab.zookeeper.connect.callbacks import outcome
+from consensus_lab.zookeeper.connect.connection import Connection
+from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
+from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
+from consensus_lab.zookeeper.connect.shortcuts import WithClient, at_once, missing
+from consensus_lab.zookeeper.connect.words import ask
+from consensus_lab.zookeeper.recipes import barriers, election, locks, membership, naming, queues
+from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
+
+VERSION = re.compile(r"^\s*zookeeper[. ]version\s*[=:]\s*(\d+(?:\.\d+)+)", re.IGNORECASE | re.MULTILINE)
+"""In the answers to `envi` and to `srvr`."""
+BESIDE = "use kazoo's own in a thread, on the same servers"
+
+
+class ClientTransaction(Transaction):
+    """A transaction with kazoo's second name for `commit`."""
+
+    commit_async = at_once("commit")
+
+
+class Client(ZooKeeper, AsyncOnly):
+    """One client on asyncio. `connect` makes it."""
+
+    def __init__(self, options: Options) -> None:
+        self.connection = connection = Connection(options)
+        super().__init__(connection.cnxn, connection.send_thread, connection)
+        self.options = options
+        self.logger = options.log
+        self.default_acl = options.default_acl
+        self.repairs_paths = True  # the shell refuses what zkCli refuses
+
+    # -- start and end -----------------------------------------------------------------------------------------------
+
+    def start(self, timeout: float | None = None) -> Awaitable[None]:
+        """Connect, as `async with` does at its beginning. Raises NoServer after `timeout` seconds, or else after those
+        of `patience`.
+        """
+        _need_event_loop("start")
+        self.connection.begin()
+        return begun(self._start(timeout))
+
+    async def _start(self, seconds: float | None) -> None:
+        await self.connection.start(self.options.patience if seconds is None else seconds)
+
+    def stop(self) -> Awaitable[None]:
+        """End the session and all tasks of this client, as `async with` does at its end. It can be started again."""
+        _need_event_loop("stop")
+        return begun(self.connection.stop(asyncio.current_task()))
+
+    async def close(self) -> None:
+        self.connection.wanted = False
+        await super().close()
+
+    async def restart(self) -> None:
+        if self.client_state is not KeeperState.CONNECTING or self.cnxn.session.id:  # else a new one is on its way
+            await self.close()
+        await self.connection.restart()
+
+    async def __aenter__(self) -> Self:
+        await self._start(None)
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.connection.stop(asyncio.current_task())
+
+    def __await__(self) -> Generator[Any, Any, Self]:
+        return self.__aenter__().__await__()
+
+    # -- servers -----------------------------------------------------------------------------------------------------
+
+    @property
+    def hosts(self) -> list[ServerAddress]:
+        """The servers as pairs of host and port, in the order in which they are tried."""
+        return list(self.cnxn.hosts.servers)
+
+    def set_hosts(self, hosts: Hosts, randomize_hosts: bool | None = None) -> None:
+        """Use these servers from the next connection on. The chroot must stay the same."""
+        parser = parsed(hosts)
+        if parser.chroot != self.chroot:
+            raise ConfigurationError(
+                f"the chroot must stay {self.chroot or ROOT}: write it behind the new servers, too"
+            )
+        if randomize_hosts is not None:
+            self.options.randomize_hosts = randomize_hosts
+        self.cnxn.hosts = self.connection.provider(parser)
+
+    @property
+    def last_zxid(self) -> int:
+        """The newest zxid that this client has seen. It uses no server that is behind that."""
+        return self.cnxn.last_zxid
+
+    @property
+    def auth_data(self) -> frozenset[tuple[str, str]]:
+        """The schemes and credentials that the client sends on each new connection."""
+        added = [(info.scheme, info.credential.decode()) for info in self.cnxn.auth_infos]
+        return frozenset([*self.options.credentials, *added])
+
+    async def command(self, cmd: bytes | str = b"ruok") -> str:
+        """Send a four-letter word to this client's server, and return the answer."""
+        server, word = self.connection.server, cmd.encode() if isinstance(cmd, str) else cmd
+        if server is None or not self.connected:
+            raise ConnectionLoss("no server is connected")
+        try:
+            return await ask(server, word, self.options.context, self.cnxn.session.timeout / 1000)
+        except OSError as error:
+            raise ConnectionLoss(f"{server} does not answer {word!r}") from error
+
+    async def server_version(self, retries: int = 3) -> tuple[int, ...]:
+        """The version of this client's server, such as (3, 9, 5)."""
+        for _ in range(1 + max(retries, 0)):
+            said = await self.command(b"envi")
+            if "whitelist" in said and not VERSION.search(said):  # as it is by default
+                said = await self.command(b"srvr")
+            if found := VERSION.search(said):
+                return tuple(map(int, found[1].split(".")))
+        raise KazooException(f"the server does not tell its version; it says {cited(said)}")
+
+    # -- paths -------------------------------------------------------------------------------------------------------
+
+    @property
+    def chroot(self) -> str:
+        """The node that this client takes for the root, or an empty text."""
+        return self.cnxn.chroot
+
+    def unchroot(self, path: str) -> str:
+        """A path of the server as this client knows it."""
+        return self.cnxn.unchroot(path) if f"{path}/".startswith(f"{self.chroot}/") else path
+
+    def normal(self, path: str) -> str:
+        """A path as the calls read it: `a//b/` is `/a/b`."""
+        return self._own(path)
+
+    def _repaired(self, path: str, sequence: bool) -> str:
+        if not self.repairs_paths:
+            return super()._repaired(path, sequence)
+        repaired = ROOT + "/".join(filter(None, path.split("/")))
+        if sequence and path.endswith("/") and repaired != ROOT:
+            repaired += "/"
+        if not is_valid(repaired + "0" if sequence else repaired):
+            raise InvalidPath(
+                f"{cited(path)} cannot be a node's path: write it without . and .. and control characters"
+            )
+        return repaired
+
+    # -- repeating ---------------------------------------------------------------------------------------------------
+
+    async def retry(self, func: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Call a function until it does not lose its connection or session: `await zk.retry(zk.get, "/a")`. It may be
+        an `async def`, and must be safe to do twice. `command_retry` limits the tries.
+        """
+        if not callable(func):
+            raise TypeError("retry takes a function and its arguments: write zk.retry(zk.get, '/a')")
+
+        async def attempt() -> Any:
+            try:
+                return await outcome(func(*args, **kwargs))
+            except SessionExpiredError:
+                if self.options.repeating.ignore_expire:
+                    self.connection.renew()
+                raise
+
+        return await self.options.repeating(attempt)
+
+    # -- callbacks ---------------------------------------------------------------------------------------------------
+
+    def _check_function(self, function: object) -> None:
+        try:
+            super()._check_function(function)
+        except TypeError as error:
+            raise NotAFunction(*error.args) from None
+
+    def _tell(self, listener: Listener, state: KazooState) -> None:
+        rest = listener(state)
+        if isinstance(rest, Coroutine):
+            self.connection.listeners.add(self._finish_telling(listener, rest))
+        elif rest is True:
+            self.remove_listener(listener)
+
+    async def _finish_telling(self, listener: Listener, rest: Coroutine[Any, Any, object]) -> None:
+        if listener not in self._listeners:
+            rest.close()
+        elif await rest is True:
+            self.remove_listener(listener)
+
+    # -- kazoo's other names -----------------------------------------------------------------------------------------
+
+    def transaction(self) -> ClientTransaction:
+        return ClientTransaction(self._submit, self._real, self.cnxn.chroot, self._access)
+
+    add_auth_async = at_once("add_auth")
+    create_async = at_once("create")
+    delete_async = at_once("delete")
+    ensure_path_async = at_once("ensure_path")
+    exists_async = at_once("exists")
+    get_acls_async = at_once("get_acls")
+    get_async = at_once("get")
+    get_children_async = at_once("get_children")
+    reconfig_async = at_once("reconfig")
+    set_acls_async = at_once("set_acls")
+    set_async = at_once("set")
+    start_async = at_once("start")
+    sync_async = at_once("sync")
+
+    DataWatch = WithClient(watches.DataWatch)
+    ChildrenWatch = WithClient(watches.ChildrenWatch)
+    Barrier = WithClient(barriers.Barrier)
+    Counter = WithClient(naming.Counter)
+    DoubleBarrier = WithClient(barriers.DoubleBarrier)
+    Election = WithClient(election.Election)
+    Lock = WithClient(locks.Lock)
+    LockingQueue = WithClient(queues.LockingQueue)
+    Party = WithClient(membership.Party)
+    Queue = WithClient(queues.Queue)
+    ReadLock = WithClient(locks.ReadLock)
+    WriteLock = WithClient(locks.WriteLock)
+
+    handler = missing("handler", "write asyncio.Event(), asyncio.create_task(...) and asyncio.sleep(...)")
+    ShallowParty = missing("ShallowParty", "write zk.Party(path, identifier)")
+    Semaphore = missing("Semaphore", f"write zk.Lock(path) for one holder, or {BESIDE}")
+    SetPartitioner = missing("SetPartitioner", f"divide the work among the members of a zk.Party(path), or {BESIDE}")
+    NonBlockingLease = missing("NonBlockingLease", f"write zk.Lock(path), or {BESIDE}")
+    MultiNonBlockingLease = missing("MultiNonBlockingLease", BESIDE)
+
+
+class KazooClient(Client):
+    """A client with the arguments of `connect`, and kazoo's habits: it begins a new session by itself after an expiry,
+    is LOST and not SUSPENDED until then, reads null data as None, and warns if its chroot does not exist.
+    """
+
+    def __init__(self, hosts: Hosts = LOCAL, *given: Any, **options: Any) -> None:
+        super().__init__(read_options(hosts, *given, **options))
+        self.cnxn.event_thread.default_watchers[self._renew] = None
+
+    def _renew(self, event: WatchedEvent) -> None:
+        self.connection.renew()
+
+    async def _start(self, seconds: float | None) -> None:
+        await super()._start(seconds)
+        with suppress(NoAuthError, ConnectionLoss, SessionExpiredError):
+            if self.chroot and not await self.exists(ROOT):
+                warnings.warn(
+                    f"the chroot {self.chroot} does not exist: write `await zk.ensure_path('/')`", stacklevel=1
+                )
+
+    @property
+    def state(self) -> KazooState:
+        state = super().state
+        return KazooState.LOST if state is KazooState.SUSPENDED and not self.connection.was_served else state
+
+    def get(self, path: str, watch: Watching | None = None) -> Awaitable[Any]:
+        packet = operations.get_data(self._real(path), self._armed(watch))
+        packet.read = operations.read_data_or_null
+        return self._submit(packet)
+
+
+def connect(servers: Hosts = LOCAL, timeout: float = 10.0, *, patience: float = 15.0, **options: Any) -> Client:
+    """Return a client for the duration of a block: ``async with connect("host1:2181,host2:2181/app") as zk:``.
+
+    `timeout` is how long the session outlives a lost connection, and `patience` how long to look for a first server,
+    both in seconds. `options` are the arguments of kazoo's client, and two more: `name` is the beginning of the
+    client's own name, `zk.me`, and `tls` is an ssl.SSLContext.
+    Raises BadInput for invalid server addresses or options; the block raises NoServer and AuthFailedError.
+    """
+    if "hosts" in options and servers != LOCAL:
+        raise TypeError("`hosts` is another name for `servers`: give the servers once")
+    return Client(read_options(options.pop("hosts", servers), timeout, patience=patience, **options))
+
+
+def _need_event_loop(call: str) -> None:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        raise RuntimeError(
+            f"this client is for asyncio: write `await zk.{call}()` in an `async def main()`, and then "
+            "`asyncio.run(main())`. For calls that block, use kazoo's own client on the same servers"
+        ) from None

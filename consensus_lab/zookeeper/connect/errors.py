@@ -1,0 +1,40 @@
+"""The errors of a client on real sockets, and how `except kazoo.exceptions.NoNodeError` comes to catch this client's.
+
+The pure client must not import kazoo, since it also runs in the browser. So when this module is imported, each of its
+errors gets kazoo's error of the same name as a second base class. The classes stay the same objects, and this holds
+wherever one is raised: by a call, a watcher or a recipe, or as the result of a transaction.
+"""
+
+from __future__ import annotations
+
+from kazoo import exceptions
+from kazoo.handlers.threading import KazooTimeoutError
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.client.errors import EXCEPTIONS, BadArgumentsError, ConnectionClosedError
+
+
+def _adopt_kazoos_errors() -> None:
+    for kind in (*EXCEPTIONS.values(), ConnectionClosedError):
+        twin = getattr(exceptions, kind.__name__, exceptions.ZookeeperError)  # an older kazoo lacks some
+        if not issubclass(kind, twin):
+            kind.__bases__ = (*kind.__bases__, twin)
+
+
+_adopt_kazoos_errors()
+
+
+class NoServer(ConnectionError, KazooTimeoutError):  # type: ignore[misc]
+    """No server accepted the client in time."""
+
+
+class ConfigurationError(BadInput, exceptions.ConfigurationError):  # type: ignore[misc]
+    """An argument of a client cannot be used."""
+
+
+class NotAFunction(TypeError, exceptions.ConfigurationError):  # type: ignore[misc]
+    """A watcher or listener cannot be called. kazoo raises one of its base classes for each."""
+
+
+class InvalidPath(ValueError, BadArgumentsError):
+    """No node can have this path. kazoo raises one of its base classes, depending on what is wrong."""

@@ -1,0 +1,160 @@
+"""The arguments of `connect` and `KazooClient`: all of kazoo's, in its order, and three more."""
+
+from __future__ import annotations
+
+import difflib
+import logging
+import ssl
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, fields
+from typing import Any
+
+from kazoo.handlers.threading import SequentialThreadingHandler
+
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.client.arguments import AnyACL, access_list
+from consensus_lab.zookeeper.client.connect_string import ConnectStringParser
+from consensus_lab.zookeeper.connect.errors import ConfigurationError
+from consensus_lab.zookeeper.connect.retry import KazooRetry, retry_from
+from consensus_lab.zookeeper.connect.sasl_options import login
+from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client
+
+LOCAL = "127.0.0.1:2181"
+Hosts = str | Sequence[str]
+
+RECONNECTING = KazooRetry(max_tries=None, delay=0.04, max_jitter=0.3, max_delay=0.75)
+"""The pauses between two rounds through the servers: at most a second."""
+REPEATING = KazooRetry(max_tries=None, max_delay=5.0)
+"""The pauses of `zk.retry`."""
+OLD_NAMES = {
+    "max_retries": "max_tries",
+    "retry_delay": "delay",
+    "retry_backoff": "backoff",
+    "retry_max_delay": "max_delay",
+}
+"""Arguments of early versions of kazoo, which it still takes, and what they set in both retries."""
+
+
+@dataclass
+class Options:
+    """The page on the client's API says what each one does. Raises ConfigurationError and other BadInput."""
+
+    hosts: Hosts = LOCAL
+    timeout: float = 10.0
+    client_id: tuple[int, bytes] | None = None
+    handler: object = None
+    default_acl: Sequence[AnyACL] | None = None
+    auth_data: Iterable[tuple[str, str]] | None = None
+    sasl_options: Mapping[str, str] | None = None
+    read_only: bool | None = False
+    randomize_hosts: bool = True
+    connection_retry: Any = None
+    command_retry: Any = None
+    logger: logging.Logger | None = None
+    keyfile: str | None = None
+    keyfile_password: str | None = None
+    certfile: str | None = None
+    ca: str | None = None
+    use_ssl: bool = False
+    verify_certs: bool = True
+    check_hostname: bool = False
+    tls: ssl.SSLContext | None = None
+    name: str = ""
+    patience: float = 15.0
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.timeout, int | float) or not 0 < self.timeout < 2**31 / 1000:
+            raise ConfigurationError(f"timeout is a number of seconds, such as 10.0, not {cited(repr(self.timeout))}")
+        if self.handler is not None and not isinstance(self.handler, SequentialThreadingHandler):
+            raise ConfigurationError("leave out `handler`: this client runs on asyncio, with callbacks in their order")
+        match self.client_id:
+            case None | (int(), bytes()):
+                pass
+            case _:
+                raise ConfigurationError("client_id is a session's number and password: write client_id=old.client_id")
+        if self.default_acl:
+            access_list(self.default_acl)
+        self.credentials = self._credentials()
+        self.sasl = self._sasl()
+        self.context = self._context() if self.use_ssl and self.tls is None else self.tls
+        self.reconnecting = retry_from("connection_retry", self.connection_retry or RECONNECTING)
+        self.repeating = retry_from("command_retry", self.command_retry or REPEATING)
+        self.log = self.logger or logging.getLogger("consensus_lab.zookeeper.client")
+
+    def _credentials(self) -> list[tuple[str, str]]:
+        found = []
+        for pair in self.auth_data or ():
+            match pair:
+                case (str(scheme), str(credential)):
+                    found.append((scheme, credential))
+                case _:  # the message does not repeat it, because it may be a password
+                    raise ConfigurationError("auth_data is a list of pairs: write [('digest', 'alice:secret')]")
+        return found
+
+    def _sasl(self) -> Callable[[], DigestMd5Client] | None:
+        """kazoo also takes a login for SASL among `auth_data`."""
+        logins = [] if self.sasl_options is None else [self.sasl_options]
+        for scheme, credential in list(self.credentials):
+            if scheme == "sasl":
+                self.credentials.remove((scheme, credential))
+                user, _, password = credential.partition(":")
+                logins.append({"username": user, "password": password})
+        if len(logins) > 1:
+            raise ConfigurationError("there are several logins for SASL: give one, in sasl_options")
+        return login(logins[0]) if logins else None
+
+    def _context(self) -> ssl.SSLContext:
+        if self.check_hostname and not self.verify_certs:
+            raise ConfigurationError("check_hostname=True needs verify_certs=True")
+        if self.keyfile and not self.certfile:
+            raise ConfigurationError("keyfile needs certfile, the certificate of that key")
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = self.check_hostname
+        context.verify_mode = ssl.CERT_REQUIRED if self.verify_certs else ssl.CERT_NONE
+        try:
+            if self.ca:
+                context.load_verify_locations(self.ca)
+            else:
+                context.load_default_certs()
+        except OSError as error:
+            raise ConfigurationError(f"ca must be a PEM file with certificates; {self.ca}: {error}") from None
+        try:
+            if self.certfile:  # without any password, OpenSSL would ask for one at the terminal
+                context.load_cert_chain(self.certfile, self.keyfile, self.keyfile_password or "")
+        except OSError as error:
+            raise ConfigurationError(
+                "certfile and keyfile must be PEM files that belong together, with keyfile_password if the key has "
+                f"one; {self.certfile}, {self.keyfile or self.certfile}: {error}"
+            ) from None
+        return context
+
+
+def read_options(*given: Any, **named: Any) -> Options:
+    """Like `Options(...)`, but it takes kazoo's old names, and proposes a name in place of an unknown one."""
+    old = {new: named.pop(name) for name, new in OLD_NAMES.items() if name in named}
+    for name in ("connection_retry", "command_retry") if old else ():
+        named[name] = named.get(name) or {"max_tries": None, **old}
+    known = [each.name for each in fields(Options)]
+    for name in named:
+        if name not in known:
+            near = difflib.get_close_matches(name, known, 1)
+            advice = f"did you mean {near[0]}?" if near else f"there are {', '.join(known)}"
+            raise TypeError(f"a client has no argument {cited(name)}; {advice}")
+    return Options(*given, **named)
+
+
+def connect_string(hosts: Hosts) -> str:
+    """Servers as one text. As in kazoo, the last element of a list may be the chroot."""
+    if isinstance(hosts, str):
+        return hosts
+    if not isinstance(hosts, list | tuple) or not all(isinstance(each, str) for each in hosts):
+        raise ConfigurationError(f"write servers as 'a:2181,b:2181' or ['a:2181', 'b:2181'], not {cited(repr(hosts))}")
+    return ",".join(hosts).replace(",/", "/")
+
+
+def parsed(hosts: Hosts) -> ConnectStringParser:
+    """The servers and the chroot. As in kazoo, slashes that are too many do not matter."""
+    servers, slash, chroot = connect_string(hosts).partition("/")
+    return ConnectStringParser(
+        servers + slash + "/".join(filter(None, chroot.split("/"))) if servers else slash + chroot
+    )
