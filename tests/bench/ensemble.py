@@ -1,124 +1,42 @@
-"""Three of our ZooKeeper servers beside three of Apache's: the same load on both in turn, on this machine.
+"""Three of our ZooKeeper servers beside three of Apache's, on this machine. Needs java, gcc and Apache ZooKeeper.
 
-For each kind of request, with the clients at the leader and at a follower: requests a second, their ratio, and the
-processor time that each server took for one request, which hardly depends on other programs. Before that, the leader is
-killed a few times, to see how long the others need until one of them leads.
-Run: ``make bench ARGS=ensemble``; $CELLS chooses kinds, as in CELLS=set. Needs java, gcc and Apache ZooKeeper. With
-``--markdown``, as in ``python -m tests.bench.ensemble --markdown``, it prints the table on the site's page
-`measurements.md`.
+Run: ``make bench ARGS=ensemble``. $PARTS chooses, as in PARTS=write,million, and each part takes up to two minutes.
+
+    load        requests a second, and the processor time for one request              `ensemble_load.py`
+    write       single writes of 60 to 100 MB, and one above the limit                 `ensemble_sizes.py`
+    catch_up    the memory for catching up on 1 GB of log, and for restarting with it
+    million     the processor time for a start with a million nodes
+
+With SHARE=0.1 the last three have a tenth of their size. With ``--markdown``, as in ``python -m tests.bench.ensemble
+--markdown``, the tables are printed as on the site's page `measurements.md`.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
-import subprocess
-import sys
 import tempfile
-import time
-from collections.abc import Iterator
 from pathlib import Path
-from statistics import median
-from typing import NamedTuple
 
-from tests.bench.zookeeper import markdown_line, plain_line, resident
-from tests.ensemble.servers import APACHE, OURS, Ensemble, ensemble
-from tests.patience import PATIENCE
+from tests.bench.ensemble_load import load
+from tests.bench.ensemble_sizes import catch_up, million, write
 from tests.zookeeper.serve.apache import JAR
 
-KINDS = ("get", "set", "create")
-LOAD = ("-c", "32", "-w", "64", "-k", "50")  # connections, requests in flight on each, nodes
-SECONDS, WARM_UP = "4", "3"
-KILLS = 3
-LOOK_EVERY = 0.02  # seconds
-AS_INSTALLED = ("-Xmx1g", "-XX:-UseSerialGC", "-XX:TieredStopAtLevel=4")
-"""Apache's servers run as their own script starts them, and not with the flags that let tests start quickly."""
-
-HEADINGS = ("Apache/s", "ours/s", "ratio", "leader µs", "follower µs", "other µs", "MiB")
-"""Where there are two numbers, Apache's stands first. The first follower is the one that may have the clients."""
-
-
-class Figures(NamedTuple):
-    """Of one ensemble under one load."""
-
-    per_second: float
-    times: tuple[float, ...]  # µs of each server for one request, the leader first
-    memory: float  # MiB of all three together
+PARTS = {"load": load, "write": write, "catch_up": catch_up, "million": million}
 
 
 def main() -> None:
-    """Print a line for each kind of request and place of the clients."""
+    """Print a table for each part. Its files, which may have gigabytes, are deleted before the next one."""
     missing = [tool for tool in ("java", "gcc") if shutil.which(tool) is None]
     if missing or not (os.environ.get("ZK_JARS") or JAR.exists()):
         print("ensemble: needs java, gcc and Apache ZooKeeper: apt install default-jre-headless gcc zookeeper")
         return
-    chosen = tuple(os.environ.get("CELLS", "").split(","))
-    with tempfile.TemporaryDirectory(prefix="ensemble-bench-") as name:
-        zkload = Path(name) / "zkload"
-        subprocess.run(["gcc", "-O2", "-o", zkload, Path(__file__).with_name("zkload.c")], check=True)
-        found, waits = {}, {}
-        for kinds in (3 * APACHE, 3 * OURS):
-            with ensemble(Path(name) / kinds, kinds, "", *AS_INSTALLED) as servers:
-                waits[kinds] = median(next_leader(servers) for _ in range(KILLS))
-                found[kinds] = dict(measure(servers, zkload, chosen))
-    line = markdown_line if "--markdown" in sys.argv else plain_line
-    print(line("", list(HEADINGS)))
-    if line is markdown_line:
-        print(line("---", ["--:"] * len(HEADINGS)))
-    theirs, ours = found.values()
-    for cell, own in ours.items():
-        print(line(cell, row(theirs[cell], own)))
-    print("\nfrom the end of a leader to the next one: {:.2f} s/{:.2f} s".format(*waits.values()))
-
-
-def row(theirs: Figures, ours: Figures) -> list[str]:
-    """What stands below the headings."""
-    times = [f"{one:.0f}/{other:.0f}" for one, other in zip(theirs.times, ours.times, strict=True)]
-    rates = [f"{theirs.per_second:,.0f}", f"{ours.per_second:,.0f}", f"{ours.per_second / theirs.per_second:.2f}"]
-    return [*rates, *times, f"{theirs.memory:.0f}/{ours.memory:.0f}"]
-
-
-def next_leader(servers: Ensemble) -> float:
-    """Kill the leader. Return the seconds until another server leads, and wait until the killed one follows it."""
-    modes = servers.settle()
-    (leader,) = (sid for sid, mode in modes.items() if mode == "leader")
-    servers.running[leader].kill()
-    servers.running[leader].wait()
-    began = time.monotonic()
-    while not any(servers.mode(sid) == "leader" for sid in modes if sid != leader):
-        if time.monotonic() - began > PATIENCE:
-            sys.exit("ensemble: there is no new leader")
-        time.sleep(LOOK_EVERY)
-    took = time.monotonic() - began
-    servers.start(leader)
-    servers.settle()
-    return took
-
-
-def measure(servers: Ensemble, zkload: Path, chosen: tuple[str, ...]) -> Iterator[tuple[str, Figures]]:
-    """The figures of each cell."""
-    modes = servers.settle()
-    order = sorted(modes, key=lambda sid: modes[sid] != "leader")
-    pids = [servers.running[sid].pid for sid in order]
-    for kind in KINDS:
-        for place, sid in (("leader", order[0]), ("follower", order[1])):
-            if not kind.startswith(chosen):
-                continue
-            load = [zkload, "-s", f"127.0.0.1:{servers.clients[sid]}", "-m", kind, *LOAD]
-            subprocess.run([*load, "-t", WARM_UP, "-W", "0"], check=True, capture_output=True)
-            before = list(map(processor_time, pids))
-            told = subprocess.run([*load, "-t", SECONDS, "-W", "0"], check=True, capture_output=True)
-            count, rate = (json.loads(told.stdout)[name] for name in ("ops", "ops_per_s"))
-            after = list(map(processor_time, pids))
-            times = tuple(1e6 * (end - begin) / count for begin, end in zip(before, after, strict=True))
-            yield f"{kind} at the {place}", Figures(rate, times, sum(map(resident, pids)))
-
-
-def processor_time(pid: int) -> float:
-    """Seconds so far, in user mode and in the kernel."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    chosen = tuple(os.environ.get("PARTS", "").split(","))
+    for name, part in PARTS.items():
+        if name.startswith(chosen):
+            with tempfile.TemporaryDirectory(prefix="ensemble-bench-") as folder:
+                part(Path(folder))
+            print(flush=True)
 
 
 if __name__ == "__main__":

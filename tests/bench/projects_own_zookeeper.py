@@ -19,7 +19,7 @@ from consensus_lab.grading.servers.on_log.checks import outcome_of
 from consensus_lab.grading.servers.on_log.faults import Faults
 from consensus_lab.grading.servers.real_ensemble import on_free_ports
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
-from tests.bench.ensemble import processor_time
+from tests.bench.ensemble_load import processor_time
 
 LOAD = ("-c", "8", "-w", "32", "-k", "50", "-t", "4", "-W", "0")
 

@@ -1,0 +1,111 @@
+"""Three of our ZooKeeper servers beside three of Apache's: the same load on both in turn, on this machine.
+
+For each kind of request, with the clients at the leader and at a follower: requests a second, their ratio, and the
+processor time that each server took for one request, which hardly depends on other programs. Before that, the leader is
+killed a few times, to see how long the others need until one of them leads.
+$CELLS chooses kinds, as in CELLS=set. This is the part `load` of `ensemble.py`.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from tests.bench.zookeeper import markdown_line, plain_line, resident
+from tests.ensemble.servers import APACHE, OURS, Ensemble, ensemble
+from tests.patience import PATIENCE
+
+KINDS = ("get", "set", "create")
+LOAD = ("-c", "32", "-w", "64", "-k", "50")  # connections, requests in flight on each, nodes
+SECONDS, WARM_UP = "4", "3"
+KILLS = 3
+LOOK_EVERY = 0.02  # seconds
+AS_INSTALLED = ("-Xmx1g", "-XX:-UseSerialGC", "-XX:TieredStopAtLevel=4")
+"""Apache's servers run as their own script starts them, and not with the flags that let tests start quickly."""
+
+HEADINGS = ("Apache/s", "ours/s", "ratio", "leader µs", "follower µs", "other µs", "MiB")
+"""Where there are two numbers, Apache's stands first. The first follower is the one that may have the clients."""
+
+
+class Figures(NamedTuple):
+    """Of one ensemble under one load."""
+
+    per_second: float
+    times: tuple[float, ...]  # µs of each server for one request, the leader first
+    memory: float  # MiB of all three together
+
+
+def load(folder: Path) -> None:
+    """Print a line for each kind of request and place of the clients."""
+    chosen = tuple(os.environ.get("CELLS", "").split(","))
+    zkload = folder / "zkload"
+    subprocess.run(["gcc", "-O2", "-o", zkload, Path(__file__).with_name("zkload.c")], check=True)
+    found, waits = {}, {}
+    for kinds in (3 * APACHE, 3 * OURS):
+        with ensemble(folder / kinds, kinds, "", *AS_INSTALLED) as servers:
+            waits[kinds] = median(next_leader(servers) for _ in range(KILLS))
+            found[kinds] = dict(measure(servers, zkload, chosen))
+    line = markdown_line if "--markdown" in sys.argv else plain_line
+    print(line("", list(HEADINGS)))
+    if line is markdown_line:
+        print(line("---", ["--:"] * len(HEADINGS)))
+    theirs, ours = found.values()
+    for cell, own in ours.items():
+        print(line(cell, row(theirs[cell], own)))
+    print("\nfrom the end of a leader to the next one: {:.2f} s/{:.2f} s".format(*waits.values()))
+
+
+def row(theirs: Figures, ours: Figures) -> list[str]:
+    """What stands below the headings."""
+    times = [f"{one:.0f}/{other:.0f}" for one, other in zip(theirs.times, ours.times, strict=True)]
+    rates = [f"{theirs.per_second:,.0f}", f"{ours.per_second:,.0f}", f"{ours.per_second / theirs.per_second:.2f}"]
+    return [*rates, *times, f"{theirs.memory:.0f}/{ours.memory:.0f}"]
+
+
+def next_leader(servers: Ensemble) -> float:
+    """Kill the leader. Return the seconds until another server leads, and wait until the killed one follows it."""
+    modes = servers.settle()
+    (leader,) = (sid for sid, mode in modes.items() if mode == "leader")
+    servers.running[leader].kill()
+    servers.running[leader].wait()
+    began = time.monotonic()
+    while not any(servers.mode(sid) == "leader" for sid in modes if sid != leader):
+        if time.monotonic() - began > PATIENCE:
+            sys.exit("ensemble: there is no new leader")
+        time.sleep(LOOK_EVERY)
+    took = time.monotonic() - began
+    servers.start(leader)
+    servers.settle()
+    return took
+
+
+def measure(servers: Ensemble, zkload: Path, chosen: tuple[str, ...]) -> Iterator[tuple[str, Figures]]:
+    """The figures of each cell."""
+    modes = servers.settle()
+    order = sorted(modes, key=lambda sid: modes[sid] != "leader")
+    pids = [servers.running[sid].pid for sid in order]
+    for kind in KINDS:
+        for place, sid in (("leader", order[0]), ("follower", order[1])):
+            if not kind.startswith(chosen):
+                continue
+            command = [zkload, "-s", f"127.0.0.1:{servers.clients[sid]}", "-m", kind, *LOAD]
+            subprocess.run([*command, "-t", WARM_UP, "-W", "0"], check=True, capture_output=True)
+            before = list(map(processor_time, pids))
+            told = subprocess.run([*command, "-t", SECONDS, "-W", "0"], check=True, capture_output=True)
+            count, rate = (json.loads(told.stdout)[name] for name in ("ops", "ops_per_s"))
+            after = list(map(processor_time, pids))
+            times = tuple(1e6 * (end - begin) / count for begin, end in zip(before, after, strict=True))
+            yield f"{kind} at the {place}", Figures(rate, times, sum(map(resident, pids)))
+
+
+def processor_time(pid: int) -> float:
+    """Seconds so far, in user mode and in the kernel."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
