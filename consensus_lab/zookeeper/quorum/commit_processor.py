@@ -19,11 +19,13 @@ from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connecti
 from consensus_lab.zookeeper.core.data_node import STAT
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.forwarding import Asked
+from consensus_lab.zookeeper.core.processors.audit import OPERATIONS, AuditRequestProcessor
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
 from consensus_lab.zookeeper.core.replay import Create, Replay, Write, read_create, read_write
-from consensus_lab.zookeeper.core.requests import Batch, Request
+from consensus_lab.zookeeper.core.requests import Batch, Request, decode_request
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.wire.jute import JuteError
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -43,9 +45,9 @@ class CommitProcessor:
         """The number of requests that are not answered yet."""
         return sum(map(len, self.waiting.values()))
 
-    def expect(self, asked: Asked, xids: Iterable[int]) -> None:
-        """Note that writes were forwarded to the leader."""
-        self.waiting.setdefault(asked.session, deque()).extend((xid, asked) for xid in xids)
+    def expect(self, asked: Asked, requests: Sequence[tuple[int, bytes]]) -> None:
+        """Note that writes were forwarded to the leader: for each its xid and its body."""
+        self.waiting.setdefault(asked.session, deque()).extend([(xid, asked) for xid, _ in requests])
 
     def process(self, txns: Iterable[Txn], now: Now) -> int:
         """Apply committed transactions, and answer the clients here. Return the number of answers."""
@@ -150,4 +152,39 @@ class CommitProcessor:
         request = Request(connection, header.client_id, header.cxid, type, None, ids, came)
         request.zxid, request.txn_type, request.txn = header.zxid, header.type, txn
         request.digest = digest.tree_digest & LONG_MASK if digest is not None else None
-        self._final.process(Batch(connection, Now(header.time, came.elapsed), [request]))
+        self._finish(Batch(connection, Now(header.time, came.elapsed), [request]), asked)
+
+    def _finish(self, batch: Batch, asked: Asked | None) -> None:
+        self._final.process(batch)
+
+
+class AuditedCommitProcessor(CommitProcessor):
+    """The same with audit.enable: it logs the writes of its own clients, because only it knows their addresses.
+
+    The transaction of a refused write says only why, so each request is kept until its transaction comes back.
+    """
+
+    def __init__(self, database: Database, final: FinalRequestProcessor, logger: AuditRequestProcessor) -> None:
+        super().__init__(database, final)
+        self._logger = logger
+        self._bodies: dict[int, deque[bytes]] = {}  # by session, in the order of `waiting`
+
+    def expect(self, asked: Asked, requests: Sequence[tuple[int, bytes]]) -> None:
+        super().expect(asked, requests)
+        self._bodies.setdefault(asked.session, deque()).extend(body for _, body in requests)
+
+    def _answer_common(self, asked: Asked, records: Sequence[bytes]) -> int:
+        """Leave all to the general path."""
+        return 0
+
+    def _finish(self, batch: Batch, asked: Asked | None) -> None:
+        if asked is not None:
+            (request,), bodies = batch.writes, self._bodies[asked.session]
+            body = bodies.popleft()
+            if not bodies:
+                del self._bodies[asked.session]
+            try:
+                request.record = decode_request(asked.type, body) if asked.type in OPERATIONS else None
+            except JuteError:
+                request.type = OpCode.error
+        self._logger.process(batch)

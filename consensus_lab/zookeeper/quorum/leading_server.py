@@ -136,12 +136,13 @@ class LeadingServer(Server):
     def revalidate(self, learner: Address, session: int, timeout: int, now: Now) -> bool:
         """Confirm the session of a client that has moved to a learner. The learner becomes its owner.
 
-        Returns whether the session is open.
+        Returns whether the session is open. A local session of the leader's own client is not, at any other server.
         """
-        valid = self.sessions.touch(session, timeout, now.elapsed)
-        if valid:
-            self.sessions.sessions[session].owner = self._owner(learner)
-        return valid
+        known = self.sessions.sessions.get(session)
+        if known is None or known.local or not self.sessions.touch(session, timeout, now.elapsed):
+            return False
+        known.owner = self._owner(learner)
+        return True
 
     def _owner(self, learner: Address) -> Address:
         return self._owners.setdefault(learner, learner)

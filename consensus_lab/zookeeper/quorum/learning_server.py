@@ -24,7 +24,7 @@ from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.forwarding import Asked, ForwardingServer
 from consensus_lab.zookeeper.core.processors import Chain
-from consensus_lab.zookeeper.core.processors.audit import Audit
+from consensus_lab.zookeeper.core.processors.audit import Audit, AuditRequestProcessor
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
 from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
 from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral
@@ -32,7 +32,7 @@ from consensus_lab.zookeeper.core.server import Decode
 from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
 from consensus_lab.zookeeper.core.sessions import Session, SessionTracker, password
 from consensus_lab.zookeeper.core.settings import Now
-from consensus_lab.zookeeper.quorum.commit_processor import CommitProcessor
+from consensus_lab.zookeeper.quorum.commit_processor import AuditedCommitProcessor, CommitProcessor
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import JuteError, encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -51,6 +51,9 @@ class LearningServer(ForwardingServer):
         changes = NothingForeseen(self.database.tree)
         final = FinalRequestProcessor(self.database, changes, self.sessions, self.connections, self.latency)
         self._commits = CommitProcessor(self.database, final)
+        if audit:
+            logger = AuditRequestProcessor(final, self.settings.providers, audit)
+            self._commits = AuditedCommitProcessor(self.database, final, logger)
         self._first = first = ForwardingProcessor(changes, self._commits)
         return Chain(first, SyncRequestProcessor(final), final)
 
@@ -160,9 +163,8 @@ class LearningServer(ForwardingServer):
         connection.applied += 1
         lives = self._returning.syncing[connection] in self.database.sessions
         self._returning.greet_again(connection, self.now, valid=lives)
-        rest, connection.rest = connection.rest, b""
-        if rest:
-            self.receive(connection, rest, self.now)
+        if connection.rest.kept:
+            self.receive(connection, b"", self.now)
 
 
 class ForwardingProcessor:
@@ -191,7 +193,7 @@ class ForwardingProcessor:
         if type == OpCode.sync and connection is not None:
             self.syncs += [(connection, xid, path) for xid, path in requests]
         else:
-            self._commits.expect(asked, [xid for xid, _ in requests])
+            self._commits.expect(asked, requests)
 
 
 class NothingForeseen(OutstandingChanges):

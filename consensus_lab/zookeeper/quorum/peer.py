@@ -1,8 +1,9 @@
 """The process of a ZooKeeper server in an ensemble: the `Peer` of `protocols.zab`, serving real clients.
 
 The rules for election, synchronisation and broadcast come from `protocols.zab`, and those for several transactions at
-once from `batches`. This module adds only the messages that learners need to serve clients: forwarded writes, syncs,
-and sessions that move. They go to a ZooKeeper server, where the lessons have a simple application.
+once from `batches`. `handshake` and `lost_data` guard against faulty servers and emptied ones. This module adds only
+the messages that learners need to serve clients: forwarded writes, syncs, and sessions that move. They go to a
+ZooKeeper server, where the lessons have a simple application.
 """
 
 from __future__ import annotations
@@ -14,7 +15,6 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.protocols.zab.learner import LEARNING
-from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import (
     PING,
     REQUEST,
@@ -23,20 +23,19 @@ from consensus_lab.protocols.zab.messages import (
     SYNC_TYPE,
     State,
     SyncRequest,
-    Tick,
     ZabState,
     Zxid,
 )
+from consensus_lab.zookeeper.quorum.lost_data import LostDataPeer
 from consensus_lab.zookeeper.quorum.messages import NoQuorum, Refused, Requests, StillComing
 from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
-from consensus_lab.zookeeper.quorum.reconfig import ReconfigBatchPeer
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
 
 
 @dataclass
-class QuorumPeer(ReconfigBatchPeer):
+class QuorumPeer(LostDataPeer):
     """Apache ZooKeeper 3.9, QuorumPeer, and the parts of LearnerHandler and Follower that serve clients."""
 
     history: ServerHistory = field(kw_only=True)
@@ -59,7 +58,7 @@ class QuorumPeer(ReconfigBatchPeer):
             self.history.serve(leading=self.state is State.LEADING, observing=self.state is State.OBSERVING)
         elif not serves:
             self.history.stop_serving()
-        if self.read_only_after:
+        if self.read_only_after and not self.lacks_data:
             self.watch_for_quorum(ctx)
 
     # -- without a quorum ----------------------------------------------------------------------------------------------
@@ -84,24 +83,6 @@ class QuorumPeer(ReconfigBatchPeer):
         self.last_committed = last
 
     # -- a leader ------------------------------------------------------------------------------------------------------
-
-    def sound_alarm(self, reason: str, ctx: Context) -> None:
-        """Drop a learner that breaks the protocol. The leader goes on with the others."""
-        if self.state is State.LEADING and ctx.sender in self.handlers:
-            self.alarm = reason
-            self.drop(ctx.sender, reason, ctx)
-        else:
-            super().sound_alarm(reason, ctx)
-
-    def look_around(self, tick: Tick, ctx: Context) -> None:
-        """Also drop a learner that was silent for syncLimit: what it is sent would fill the memory.
-
-        A stopped process closes no connection, and an observer owes no acknowledgements whose absence would tell.
-        """
-        for learner, handler in sorted(self.handlers.items()):
-            if handler.stage is Stage.SYNCED and handler.deadline < self.tick:
-                self.drop(learner, f"{learner} is silent", ctx)
-        super().look_around(tick, ctx)
 
     @upon(DiskStalled, when=State.LEADING)
     def leave_to_others(self, stalled: DiskStalled, ctx: Context) -> None:

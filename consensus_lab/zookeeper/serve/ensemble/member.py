@@ -13,6 +13,7 @@ import asyncio
 import gc
 import logging
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from math import ceil
 from pathlib import Path
@@ -21,7 +22,7 @@ from typing import Any
 from consensus_lab.kernel import Address
 from consensus_lab.net.errors import NetError
 from consensus_lab.net.events import Report, silent
-from consensus_lab.protocols.election.messages import address_of
+from consensus_lab.protocols.election.messages import UNTRUSTED, address_of
 from consensus_lab.protocols.zab.learner import CONNECT_WITHIN
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import Snapshot, State
@@ -55,14 +56,15 @@ from consensus_lab.zookeeper.serve.ensemble.live_history import FROM_DISK, LiveH
 from consensus_lab.zookeeper.serve.ensemble.measures import Measures
 from consensus_lab.zookeeper.serve.ensemble.own_addresses import OwnAddresses
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
-from consensus_lab.zookeeper.serve.errors import BrokenError, ServeError
+from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError, ServeError
 from consensus_lab.zookeeper.serve.monitoring.observation import WAITS
 from consensus_lab.zookeeper.serve.recordings.recording import Recorder
-from consensus_lab.zookeeper.serve.security.audit_log import audit_log
+from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_did
 from consensus_lab.zookeeper.serve.security.jaas import read_sections
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.standalone import Log, Standalone
-from consensus_lab.zookeeper.serve.storage.recovery import Recovered
+from consensus_lab.zookeeper.serve.storage.lost_disk import advice, note_lost_data
+from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.wire.paths import CONFIG
 from consensus_lab.zookeeper.wire.records import ConnectRequest
@@ -94,6 +96,16 @@ class Member(Standalone):
             return None
         return super()._read_users()
 
+    def _load_data(self) -> Recovered:
+        """Start with an empty tree if the disk was lost. A single server refuses that: nobody can give it the data."""
+        self._lacks_data = note_lost_data(self.folder, autocreate=self.settings.autocreate_database)
+        if not self._lacks_data:
+            return super()._load_data()
+        with suppress(DamagedError):  # there is nothing to read, or only a part of what a leader has sent
+            super()._load_data()
+        LOG.warning("data: %s", advice(self.folder))
+        return Recovered(Database(self._new_tree()), None, 0, Times())
+
     def _make_log(self, log: LogFile) -> Log:
         self._client_service = LiveClientService(self, lambda message: self.host.deliver(self.host.me, message))
         assert self.config.path is not None
@@ -108,15 +120,8 @@ class Member(Standalone):
         return self.learning_server(self.database, admit)
 
     async def _start_processors(self, recovered: Recovered) -> None:
-        last = self.database.tree.last_processed_zxid
-        refuse_gap(self.folder, recovered.snapshot)
-        accepted, current = read_epochs(self.folder, last)
-        recent = last_logged(self.folder, last + 1, COMMIT_LOG_COUNT + 1)
-        recent = recent if recent and long_of(recent[-1].zxid) == last else ()
-        ensemble = self.ensemble
-        replica = LiveReplica(self, self.database, self._client_service)
-        base = Snapshot(unbroken_since(self.folder), None)
-        history = LiveHistory(replica, base, recent, zxid_of(last), COMMIT_LOG_COUNT)
+        ensemble, history = self.ensemble, self._read_history(recovered)
+        accepted, current = read_epochs(self.folder, long_of(history.last_processed))
         self.process = process = self._peer_class(
             ensemble.sid,
             ensemble.membership.quorum,
@@ -155,6 +160,18 @@ class Member(Standalone):
         self._endings.push_async_callback(self._end_membership)
         LOG.info("ensemble: server %d of %d, epoch %d", ensemble.sid, len(ensemble.membership.members), current)
 
+    def _read_history(self, recovered: Recovered) -> LiveHistory:
+        """Return the history that the files hold. Raises DamagedError."""
+        replica = LiveReplica(self, self.database, self._client_service)
+        base = Snapshot(unbroken_since(self.folder), None)
+        if self._lacks_data:
+            return LiveHistory(replica, base, (), UNTRUSTED, COMMIT_LOG_COUNT)
+        refuse_gap(self.folder, recovered.snapshot)
+        last = self.database.tree.last_processed_zxid
+        recent = last_logged(self.folder, last + 1, COMMIT_LOG_COUNT + 1)
+        recent = recent if recent and long_of(recent[-1].zxid) == last else ()
+        return LiveHistory(replica, base, recent, zxid_of(last), COMMIT_LOG_COUNT)
+
     def _report(self) -> Report:
         """Return the function that records the process's events with --trace. Without it they are not reported."""
         if self._recording is None:
@@ -177,8 +194,11 @@ class Member(Standalone):
         )
 
     def _serve(self) -> None:
-        """Only log a message: clients are served as soon as there is a leader."""
+        """Only log the start: clients are served as soon as there is a leader."""
         LOG.info("looking for a leader")
+        if self.settings.audit:
+            server_did("serverStart", "success")
+            self._endings.callback(server_did, "serverStop", "invoked")
 
     async def _run(self) -> None:
         """Run the process until it stops, and report its failure."""
@@ -230,7 +250,8 @@ class Member(Standalone):
         self, database: Database, admit: Callable[[ConnectRequest], bool] | None = None
     ) -> LearningServer:
         """Return the server for the clients of a follower or an observer."""
-        return LearningServer(database, self.own_settings(), now(), admit or self.service.admits)
+        audit = audit_log() if self.settings.audit else None
+        return LearningServer(database, self.own_settings(), now(), admit or self.service.admits, audit)
 
     def read_only_server(self, database: Database) -> ReadOnlyServer:
         """Return the server for clients while there is no quorum."""

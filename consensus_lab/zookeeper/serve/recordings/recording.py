@@ -123,6 +123,6 @@ def segments(zxids: Iterable[Zxid]) -> str:
     for epoch, counter in zxids:
         if spans and spans[-1][0] == epoch and spans[-1][2] + 1 == counter:
             spans[-1][2] = counter
-        elif counter:
+        elif counter and epoch >= 0:  # -1: the server has lost its data
             spans.append([epoch, counter, counter])
     return "/".join(f"{epoch}.{first}-{last}" for epoch, first, last in spans)

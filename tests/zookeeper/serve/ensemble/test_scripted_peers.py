@@ -74,7 +74,6 @@ WRONG_LEARNERS = {
 HARMLESS = (
     m.ACK(Zxid(0, 5)),
     m.ACK(Zxid(2, 1)),
-    m.ACKEPOCH(Zxid(0, 0), 0),
     m.PING(Zxid(9, 9), ((MARK, -5),)),
     m.REQUEST(MARK, 1, OpCode.create, b"no path", ()),
     m.REQUEST(MARK, 1, 999, b"", ()),
@@ -275,7 +274,7 @@ WRONG_LEADERS = {
     "a packet of 1073741824 bytes": [TOO_LONG],
     "sends FOLLOWERINFO, which is unexpected": [HELLO],
     "sends REQUEST, which is unexpected": [m.REQUEST(1, 1, OpCode.create, b"", ())],
-    "the leader's epoch is over": [m.LEADERINFO(Zxid(0, 0))],
+    "sends LEADERINFO out of turn": [m.LEADERINFO(Zxid(0, 0))],
     "which cannot be read: its type is unknown: 00000309": [packet(2, 7, HEADER.pack(1, 1, 7, 0, 777))],
     "the transaction 0x7, which cannot be read: 4 bytes are needed": [packet(2, 7, HEADER.pack(1, 1, 7, 0, 5) + b"?")],
     "a node of -7 bytes": [packet(15, 1), bytes(8) + struct.pack(">i", -7)],
