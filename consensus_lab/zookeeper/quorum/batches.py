@@ -235,7 +235,16 @@ class BatchPeer(Peer):
                 return
 
     def commit_to(self, last: Zxid, ctx: Context) -> None:
-        """Commit a batch: tell all, deliver it, and answer the syncs that waited for it."""
+        """Commit a batch, in parts if syncs wait for transactions inside it.
+
+        A client may send a write, a sync and another write without waiting. Its follower answers each when the leader's
+        word for it arrives, so the answer to the sync must stand between the two commits.
+        """
+        for end in sorted({last, *(zxid for zxid in self.syncs if zxid < last)}):
+            self.commit_part(end, ctx)
+
+    def commit_part(self, last: Zxid, ctx: Context) -> None:
+        """Commit up to this transaction: tell all, deliver them, and answer the syncs that waited for it."""
         following = self.history.next_pending
         assert following is not None, f"{last} is committed, and nothing is next"
         ctx.broadcast(self.hearing(participant=True), Commits(following.zxid, last), eager=True)
@@ -243,9 +252,8 @@ class BatchPeer(Peer):
             txns = tuple(txn for txn in self.history.pending if txn.zxid <= last)
             ctx.broadcast(observers, Informs(txns), eager=True)
         self.process_to(last, ctx)
-        for zxid in [zxid for zxid in self.syncs if zxid <= last]:
-            for learner, request in self.syncs.pop(zxid):
-                self.answer_sync(learner, request, ctx)
+        for learner, request in self.syncs.pop(last, []):
+            self.answer_sync(learner, request, ctx)
 
     def take_sync(self, learner: Address, request: SyncRequest, ctx: Context) -> None:
         """Answer a sync when all present proposals are committed."""
