@@ -17,8 +17,16 @@ if sys.platform != "win32":
 UNKNOWN_REQUEST = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL)
 
 
+class Syncing:
+    """Turned off only in the process of a server for tests, whose data need not outlive a power cut."""
+
+    on = True
+
+
 def fsync(descriptor: int, *, data_only: bool = False) -> None:
     """Wait until a file or folder is on the disk. `data_only`: its times may follow later. Raises OSError."""
+    if not Syncing.on:
+        return
     if sys.platform != "win32" and hasattr(fcntl, "F_FULLFSYNC"):
         try:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)

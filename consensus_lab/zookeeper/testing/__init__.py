@@ -1,0 +1,64 @@
+"""A real ZooKeeper server, or an ensemble, for the tests of your own programs. It needs neither Java nor Docker.
+
+    def test_my_program(zookeeper):                 # pytest has this fixture, and `zookeeper_ensemble`
+        client = KazooClient(zookeeper.hosts)
+
+    with server() as zookeeper:                     # the same without pytest
+        zookeeper.expire_session(client.client_id)
+
+Each server is a process of its own, so a test's mocks, forks and event loops do not reach it. `servers` has what a test
+can do to it, `processes` starts and ends it, and `inside` is what runs in it.
+
+pytest imports this module in every run, so it imports the others only when they are used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.faults.arguments import FaultError
+    from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, Tried
+    from consensus_lab.zookeeper.testing.several import Ensemble
+    from consensus_lab.zookeeper.testing.single import Server
+
+__all__ = ["Ensemble", "FaultError", "LostAnswerError", "Server", "Tried", "ensemble", "server"]
+
+PLACES = {
+    "Ensemble": "testing.several",
+    "FaultError": "serve.faults.arguments",
+    "LostAnswerError": "testing.answers_report",
+    "Server": "testing.single",
+    "Tried": "testing.answers_report",
+}
+
+
+def server(settings: Mapping[str, object] | None = None, /, **more: object) -> Server:
+    """Start one server with an empty tree. Use it in a `with` statement, or call `close` at the end.
+
+    The arguments are lines of zoo.cfg: `server(tickTime=500)`, or `server({"jute.maxbuffer": 4_000_000})`.
+    """
+    from consensus_lab.zookeeper.testing.processes import launched
+
+    with launched(None, settings, more) as processes:
+        from consensus_lab.zookeeper.testing.single import Server  # while the server imports its own modules
+
+        return Server(processes)
+
+
+def ensemble(settings: Mapping[str, object] | None = None, /, *, size: int = 3, **more: object) -> Ensemble:
+    """Start servers with the numbers 1 to `size`, and wait until they have a leader. Otherwise like `server`."""
+    from consensus_lab.zookeeper.testing.processes import check_size, launched
+
+    with launched(check_size(size), settings, more) as processes:
+        from consensus_lab.zookeeper.testing.several import Ensemble
+
+        return Ensemble(processes)
+
+
+def __getattr__(name: str) -> Any:
+    if name not in PLACES:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"consensus_lab.zookeeper.{PLACES[name]}"), name)

@@ -1,0 +1,96 @@
+"""The single server of a test. It has the real server's ports, sessions and processors, but no log and no snapshots.
+
+So it needs no fork and no lock on files, and runs on Windows. A reset puts a whole new server into the process: that
+takes a few milliseconds, and nothing that a test has done can be forgotten in it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.errors import ServeError
+from consensus_lab.zookeeper.serve.faults.orders import Orders
+from consensus_lab.zookeeper.serve.standalone import LOG, Log, Standalone
+from consensus_lab.zookeeper.serve.storage.housekeeping import Snapshots
+from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
+from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, restore
+from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
+
+ZXID = 8  # bytes at the beginning of the saved state; a snapshot follows
+
+
+class InMemory(Standalone):
+    """A server whose writes are done as soon as they are numbered. It begins after `zxid`, with `snapshot` if any."""
+
+    def __init__(self, config: Config, zxid: int = 0, snapshot: bytes = b"") -> None:
+        super().__init__(config)
+        self._begins_with = zxid, snapshot
+
+    async def _take_folders(self) -> None:
+        """Do nothing: no other server knows the folder."""
+
+    def _load_data(self) -> Recovered:
+        self._snapshots = Snapshots(self.folder, self.settings, self.metrics, LOG.info)  # the admin server may ask
+        self._endings.push_async_callback(self._snapshots.stop)
+        (zxid, snapshot), tree = self._begins_with, self._new_tree()
+        database = restore(snapshot, zxid, tree) if snapshot else Database(tree)
+        tree.last_processed_zxid = zxid
+        return Recovered(database, None, 0, Times())
+
+    def _make_log(self, log: LogFile) -> Log:
+        return NoLog()
+
+    async def _start_processors(self, recovered: Recovered) -> None:
+        """Take no first snapshot."""
+
+    def _submit(self, records: list[bytes]) -> None:
+        self.observation.submitted(len(records))
+        self.note_digests(records)
+        asyncio.get_running_loop().call_soon(self._durable, len(records), 0)
+
+
+class NoLog:
+    """A log that keeps nothing."""
+
+    def submit(self, records: list[bytes]) -> None: ...
+    def roll(self) -> None: ...
+    def stop(self) -> None: ...
+
+
+class Single:
+    """The server of this process, and the orders that only a single server has."""
+
+    def __init__(self, home: Path, orders: Orders) -> None:
+        self._settings, self._saved, self._orders = home / "zoo.cfg", home / "saved", orders
+        saved = self._saved.read_bytes() if self._saved.exists() else b""
+        self._saved.unlink(missing_ok=True)
+        self.server = InMemory(strict_config(self._settings), int.from_bytes(saved[:ZXID]), saved[ZXID:])
+        orders.own |= {"save": self.save, "renew": self.renew}
+
+    def save(self) -> None:
+        """Take no more requests, and write the state for the next process. A write that is not in it has no answer."""
+        self.server.service.abandon()
+        self._saved.write_bytes(b"".join([self.server.zxid.to_bytes(ZXID), *pieces(self.server.database, PLAIN)]))
+
+    async def renew(self, same_port: bool) -> bool:
+        """Replace the server by a new one, as zoo.cfg is now. Returns False if that cannot start.
+
+        On the same port its zxids go on. Else it would turn away the old clients for ever, as a server does that is
+        behind them, and they would never learn that their sessions have ended.
+        """
+        old = self.server
+        await old.stop()
+        try:
+            new = InMemory(strict_config(self._settings), old.service.core.last_zxid if same_port else 0)
+            new.ended = old.ended
+            await new.start()
+        except (BadInput, ServeError):
+            return False  # a new process will say why
+        self.server = new
+        self._orders.act_on(new)
+        return True

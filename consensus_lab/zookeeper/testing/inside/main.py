@@ -1,0 +1,92 @@
+"""The program of a test's server: it serves, obeys its parent, and ends when that is gone."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import logging
+import os
+import re
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import NoReturn, Protocol
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.net.disk import Syncing
+from consensus_lab.zookeeper.serve.errors import ListenError, ServeError
+from consensus_lab.zookeeper.serve.faults.orders import Orders
+from consensus_lab.zookeeper.serve.standalone import LOG, Standalone
+from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS, FAILED, PORT_TAKEN
+
+OPEN_FILES = 10_000  # each client needs one, and on macOS a process begins with a limit of 256
+
+
+class Hosted(Protocol):
+    """Has the present server of this process. A reset may put another one in its place."""
+
+    @property
+    def server(self) -> Standalone: ...
+
+
+def main(kind: str, home: str) -> NoReturn:
+    """Run the server whose zoo.cfg is in the folder `home`. `kind` is "single" or "member"."""
+    orders = Orders()
+    name = "" if kind == "single" else f"server {Path(home).name.removeprefix('server')}: "
+    form = f"%(asctime)s.%(msecs)03d %(levelname)s {name}%(message)s"
+    logging.basicConfig(stream=sys.stderr, level=logging.INFO, format=form, datefmt="%H:%M:%S")
+    Syncing.on = False
+    allow_many_files()
+    make: Callable[[Path, Orders], Hosted]
+    if kind == "single":
+        from consensus_lab.zookeeper.testing.inside.in_memory import Single
+
+        make = Single
+    else:
+        from consensus_lab.zookeeper.testing.inside.emptied_member import OneOfSeveral
+
+        make = OneOfSeveral
+    gc.freeze()  # the collector was off during the imports, and need never look at what they have made
+    gc.enable()
+    asyncio.run(serve(make, Path(home), orders))
+
+
+async def serve(make: Callable[[Path, Orders], Hosted], home: Path, orders: Orders) -> NoReturn:
+    """Serve until the parent says stop or is gone, and end the process."""
+    try:
+        hosted = make(home, orders)
+        await hosted.server.start()
+    except (BadInput, ServeError) as error:
+        refuse(error)
+    orders.own["has_clients"] = lambda: has_clients(hosted.server)
+    orders.act_on(hosted.server)
+    await hosted.server.ended.wait()
+    if not orders.parent_is_gone:
+        await hosted.server.stop()
+    if hosted.server.failure is not None:
+        refuse(hosted.server.failure)
+    os._exit(0)
+
+
+def refuse(error: Exception) -> NoReturn:
+    """End the process, and tell the parent why. The user has written no zoo.cfg, so its lines are not named."""
+    LOG.error("REFUSED %s", re.sub(r"^.*zoo\.cfg(, line \d+)?: ", "", str(error)))
+    os._exit(PORT_TAKEN if isinstance(error, ListenError) else BAD_SETTINGS if isinstance(error, BadInput) else FAILED)
+
+
+def has_clients(server: Standalone) -> bool:
+    """Whether a client has left without closing its session, or has not left."""
+    core = server.service.core
+    return bool(core.sessions.sessions or core.database.sessions or core.expired_sessions)
+
+
+def allow_many_files() -> None:
+    if sys.platform != "win32":
+        import resource
+
+        few, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        wanted = OPEN_FILES if most == resource.RLIM_INFINITY else min(most, OPEN_FILES)
+        if 0 <= few < wanted:
+            with suppress(ValueError, OSError):
+                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, most))

@@ -1,0 +1,121 @@
+"""The plugin for pytest: the fixtures `zookeeper` and `zookeeper_ensemble`, and the marker for their settings.
+
+pytest imports this module in every run, also in projects that never use ZooKeeper. So it imports nothing of ours until
+a test asks for a fixture. (PYTEST_DONT_REWRITE: there is no assertion here.)
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from consensus_lab.zookeeper import testing
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.testing.servers import Servers
+    from consensus_lab.zookeeper.testing.several import Ensemble
+    from consensus_lab.zookeeper.testing.single import Server
+
+MARKER = (
+    "zookeeper(settings, size=3, **more): lines of zoo.cfg for the fixtures zookeeper and zookeeper_ensemble, as in "
+    'zookeeper(tickTime=500) or zookeeper({"jute.maxbuffer": 4_000_000}); size is the number of servers in the ensemble'
+)
+LAST_LINES = 80  # of the log, in the report of a failed test
+
+
+def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
+    """Let Python import the rest of this package as usual.
+
+    pytest takes every module of a distribution with a plugin for test code, and compiles it anew to rewrite its
+    assertions. For ours that would take seconds. pytest has no public way to say no, so this may come to do nothing.
+    """
+    getattr(getattr(pluginmanager, "rewrite_hook", None), "_must_rewrite", set()).discard("consensus_lab")
+    getattr(getattr(pluginmanager, "rewrite_hook", None), "_marked_for_rewrite_cache", {}).clear()
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", MARKER)
+
+
+class Kept:
+    """The servers of a run of pytest, or of one of its workers. They are started once, and reset for each test."""
+
+    def __init__(self, endings: ExitStack) -> None:
+        self._endings = endings
+        self._running: dict[int | None, Any] = {}  # by size; None: the single server
+
+    def fresh(self, size: int | None, settings: dict[str, object]) -> Any:
+        """Return a server, or an ensemble of this size, as if it had just been started with these settings."""
+        found = self._running.get(size)
+        if found is not None and not found.closed:
+            found.begin_again(settings)
+        else:
+            found = testing.server(settings) if size is None else testing.ensemble(settings, size=size)
+            self._running[size] = self._endings.enter_context(found)
+        return found
+
+
+@pytest.fixture(scope="session")
+def _zookeeper_kept() -> Iterator[Kept]:
+    with ExitStack() as endings:
+        yield Kept(endings)
+
+
+@pytest.fixture
+def zookeeper(request: pytest.FixtureRequest, _zookeeper_kept: Kept) -> Server:
+    """One ZooKeeper server with an empty tree. Give `zookeeper.hosts` to your client.
+
+    Faults: expire_session, drop_connections, lose_next_answer, lose_each_answer, advance_time, kill, restart.
+    """
+    settings = marked(request)
+    settings.pop("size", None)
+    server: Server = _zookeeper_kept.fresh(None, settings)
+    return server
+
+
+@pytest.fixture
+def zookeeper_ensemble(request: pytest.FixtureRequest, _zookeeper_kept: Kept) -> Ensemble:
+    """Three ZooKeeper servers with a leader and an empty tree. Give `zookeeper_ensemble.hosts` to your client.
+
+    It has the faults of `zookeeper`, and leader, followers, host_of, kill, pause, resume, restart, partition, heal.
+    """
+    settings = marked(request)
+    ensemble: Ensemble = _zookeeper_kept.fresh(settings.pop("size", 3), settings)
+    return ensemble
+
+
+def marked(request: pytest.FixtureRequest) -> dict[str, Any]:
+    """The settings in the markers of a test, its class and its module. The nearest one wins."""
+    settings: dict[str, Any] = {}
+    for marker in reversed(list(request.node.iter_markers("zookeeper"))):
+        if not all(isinstance(given, dict) for given in marker.args):
+            pytest.fail(f"the marker's arguments are not settings. Write {MARKER}", pytrace=False)
+        for given in (*marker.args, marker.kwargs):
+            settings |= given
+    return settings
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the faults and the servers' log to the report of a failed test, also for servers of the user's fixtures."""
+    report = yield
+    module = sys.modules.get("consensus_lab.zookeeper.testing.servers")
+    if report.failed and module is not None:
+        given = getattr(item, "funcargs", None) or {}
+        found: dict[Servers, str] = {each: name for name, each in given.items() if isinstance(each, module.Servers)}
+        for servers, name in found.items():
+            report.sections.append((f"Faults and log of {name}", shortened(servers.log)))
+    return report
+
+
+def shortened(log: str) -> str:
+    """The last lines of a log, and before them the faults of the earlier ones."""
+    lines = log.splitlines()
+    earlier, last = lines[:-LAST_LINES], lines[-LAST_LINES:]
+    faults = [line for line in earlier if " FAULT " in line][-LAST_LINES:]
+    gap = [f"({len(earlier) - len(faults)} earlier lines are left out; .log has all)"] if earlier else []
+    return "\n".join([*faults, *gap, *last])

@@ -1,0 +1,182 @@
+"""The processes, the ports and the folder behind a test's server or ensemble, from their start to their end.
+
+Nothing may stay behind, however the test's process ends. So each server ends when its pipe from this process closes,
+and one more process, the `janitor`, then removes the folder.
+"""
+
+from __future__ import annotations
+
+import atexit
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+from consensus_lab.zookeeper.serve.faults.child import Child
+from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS
+from consensus_lab.zookeeper.testing.ports import HOST, Ports
+from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
+
+HERE = Path(__file__).absolute().parent
+PROGRAM = (
+    "import gc, sys; gc.disable(); sys.path.insert(0, sys.argv[1]); import consensus_lab; del sys.path[0]; "
+    "from consensus_lab.zookeeper.testing.inside.main import main; main(*sys.argv[2:])"
+)
+"""Runs a server from this very copy of the package. With -P, no file of the user's can shadow one of its modules."""
+LARGEST = 9  # servers in an ensemble
+
+_open: set[Processes] = set()
+
+
+class Processes:
+    """Servers that are numbered from 1. `size` is None for a single one, which is not an ensemble."""
+
+    def __init__(self, size: int | None, settings: dict[str, str]) -> None:
+        self.size, self.settings = size, settings
+        self.owner = os.getpid()
+        self.folder = Path(tempfile.mkdtemp(prefix="consensus-lab-zookeeper-")).absolute()
+        self.log = self.folder / "log.txt"
+        self.children = {sid: Child(self._command(sid), self.log) for sid in range(1, (size or 1) + 1)}
+        self.client_ports: dict[int, int] = {}
+        self._ports = Ports()
+        self._members: list[tuple[int, int]] = []  # the quorum port and the election port of each server
+        self._janitor: subprocess.Popen[bytes] | None = None
+        _open.add(self)
+
+    @property
+    def closed(self) -> bool:
+        return self not in _open
+
+    def home_of(self, sid: int) -> Path:
+        """The folder of one server."""
+        return self.folder / f"server{sid}"
+
+    def _command(self, sid: int) -> list[str]:
+        kind = "single" if self.size is None else "member"
+        return [sys.executable, "-P", "-c", PROGRAM, str(HERE.parents[2]), kind, str(self.home_of(sid))]
+
+    def hire_janitor(self) -> None:
+        nowhere = subprocess.DEVNULL  # whoever reads this process's output must not have to wait for the janitor
+        self._janitor = subprocess.Popen(
+            [sys.executable, "-I", "-S", str(HERE / "janitor.py"), str(self.folder)],
+            stdin=subprocess.PIPE,
+            stdout=nowhere,
+            stderr=nowhere,
+            start_new_session=True,  # Ctrl-C must not reach it; Windows ignores this, and takes the flag
+            creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
+        )
+
+    def start_afresh(self) -> None:
+        """End the servers if they run, and start them without data. Does not wait for them."""
+        for child in self.children.values():
+            child.kill()
+        if not self.client_ports:
+            self.change_client_ports(haunted=False)
+        if self.size is not None:
+            for port in (port for pair in self._members for port in pair):
+                self._ports.retire(port, haunted=False)
+            self._members = [(self._ports.reserve(), self._ports.reserve()) for _ in self.children]
+        for sid in self.children:
+            home = self.home_of(sid)
+            shutil.rmtree(home, ignore_errors=True)
+            (home / "data" / "version-2").mkdir(parents=True, exist_ok=True)
+            (home / "data" / "myid").write_bytes(b"%d\n" % sid)
+        self.write_settings()
+        for child in self.children.values():
+            child.start()
+
+    def change_client_ports(self, *, haunted: bool) -> None:
+        """Choose new ports for clients. `haunted`: a client may still be calling the old ones."""
+        for port in self.client_ports.values():
+            self._ports.retire(port, haunted=haunted)
+        self.client_ports = {sid: self._ports.reserve() for sid in self.children}
+
+    def write_settings(self) -> None:
+        """Write the zoo.cfg of each server. None may create its folder: the janitor may just have removed it."""
+        members = {f"server.{sid}": f"{HOST}:{one}:{other}" for sid, (one, other) in enumerate(self._members, 1)}
+        for sid, port in self.client_ports.items():
+            own = {"dataDir": str(self.home_of(sid) / "data"), "datadir.autocreate": "false"}
+            own |= {"clientPortAddress": HOST, "clientPort": str(port)}
+            (self.home_of(sid) / "zoo.cfg").write_bytes(zoo_cfg(self.settings | own | members))
+
+    def exit_codes(self) -> list[int]:
+        """The exit codes of the servers that have ended."""
+        ended = [child.process for child in self.children.values() if not child.runs]
+        return [process.returncode for process in ended if process is not None]
+
+    def why_not_started(self) -> Exception:
+        """The error for a server that has ended while it started."""
+        lines = self.log.read_text("utf-8", "replace").splitlines()
+        refusals = [found[1] for line in lines if (found := re.search(" REFUSED (.*)", line))]
+        if BAD_SETTINGS in self.exit_codes() and refusals:
+            return ValueError(f"the ZooKeeper server cannot use these settings: {refusals[-1]}")
+        return RuntimeError("\n".join(["the ZooKeeper server could not start. Its log ends with:", *lines[-20:]]))
+
+    def close(self) -> None:
+        """End all processes, and remove the folder. A forked copy of the test's process leaves them alone."""
+        if self.closed or os.getpid() != self.owner:
+            return
+        for child in self.children.values():
+            child.kill()
+        self._ports.release()
+        shutil.rmtree(self.folder, ignore_errors=True)
+        if self._janitor is not None:
+            with self._janitor as janitor:  # closes the pipe, and waits
+                if not self.folder.exists():
+                    janitor.kill()
+        _open.discard(self)
+
+    def let_go(self) -> None:
+        """In a forked process: close its copies of the pipes, or the servers would live as long as it does."""
+        with open(os.devnull, "wb") as nowhere:
+            for process in (self._janitor, *(child.process for child in self.children.values())):
+                if process is not None and process.stdin is not None and not process.stdin.closed:
+                    os.dup2(nowhere.fileno(), process.stdin.fileno(), inheritable=False)
+
+
+@contextmanager
+def launched(size: int | None, given: Mapping[str, object] | None, more: Mapping[str, object]) -> Iterator[Processes]:
+    """Start the processes without waiting for them. They are ended only if the block fails."""
+    processes = Processes(size, settings_of(given, more))
+    try:
+        processes.hire_janitor()
+        processes.start_afresh()
+        yield processes
+    except BaseException:
+        processes.close()
+        raise
+
+
+def check_size(size: object) -> int:
+    """Return the number of servers, if such an ensemble can run here."""
+    if not isinstance(size, int) or not 2 <= size <= LARGEST:
+        raise ValueError(
+            f"an ensemble has from 2 to {LARGEST} servers, and not {size!r}; for a single server, use server() or the "
+            "fixture zookeeper"
+        )
+    if sys.platform == "win32":
+        raise RuntimeError(
+            "an ensemble needs Linux or macOS. On Windows use a single server (server() or the fixture zookeeper), or "
+            "install WSL ('wsl --install') and run the tests there"
+        )
+    return size
+
+
+@atexit.register
+def _close_all() -> None:
+    for processes in list(_open):
+        processes.close()
+
+
+def _let_all_go() -> None:
+    for processes in _open:
+        processes.let_go()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_let_all_go)

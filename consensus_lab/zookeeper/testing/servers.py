@@ -1,0 +1,213 @@
+"""What a test can do to its server or its ensemble. The faults themselves are in `serve/faults`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from typing import Self
+
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError, hexadecimal
+from consensus_lab.zookeeper.serve.faults.child import Down
+from consensus_lab.zookeeper.serve.faults.control import EVERY, Advanced, Control
+from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo
+from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
+from consensus_lab.zookeeper.testing.lost_answers import LosesAnswers
+from consensus_lab.zookeeper.testing.ports import HOST
+from consensus_lab.zookeeper.testing.processes import Processes
+from consensus_lab.zookeeper.testing.settings import settings_of
+
+__tracebackhide__ = True  # pytest shows the user's frames, not these
+
+STARTS = 3  # attempts, if another process has taken a port
+
+
+class Servers(LosesAnswers):
+    """The common part of `Server` and `Ensemble`. A call returns when its fault has taken effect.
+
+    Where a call takes a session, give its id, kazoo's `client.client_id`, or the client itself, kazoo's or ours.
+    """
+
+    def __init__(self, processes: Processes) -> None:
+        self._processes = processes
+        self._faults = Control(processes.children, processes.folder)
+        self._done: list[tuple[int, str]] = []  # each fault since the last reset, after how many bytes of the log
+        self._log_begins = 0
+        self._await_start(may_move=True)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<ZooKeeper {type(self).__name__.lower()} at {self.hosts}{', closed' * self.closed}>"
+
+    # -- looking -------------------------------------------------------------------------------------------------------
+
+    @property
+    def hosts(self) -> str:
+        """The connect string for any client, such as "127.0.0.1:40123". It names killed servers, too."""
+        return ",".join(f"{HOST}:{port}" for port in self._processes.client_ports.values())
+
+    @property
+    def sessions(self) -> list[SessionInfo]:
+        """The open sessions: the id, the timeout in seconds, the server with its connection, its ephemeral nodes."""
+        return self._control.sessions()
+
+    @property
+    def lost_answers(self) -> list[LostAnswer]:
+        """The requests whose answers `lose_next_answer` has lost so far: the session, the operation, the path."""
+        return self._control.lost_answers()
+
+    @property
+    def log(self) -> str:
+        """What the servers have logged since the last reset, with a line for each fault."""
+        if self.closed:
+            return ""
+        with self._processes.log.open("rb") as file:
+            file.seek(self._log_begins)
+            parts = []
+            for after, fault in self._done:
+                parts += [file.read(max(after - file.tell(), 0)), f"{'':12} FAULT {fault}\n".encode()]
+            return b"".join([*parts, file.read()]).decode(errors="replace") or "no faults, and nothing in the log"
+
+    # -- faults --------------------------------------------------------------------------------------------------------
+
+    def expire_session(self, session: object) -> None:
+        """End a session as if its client had been silent for too long. Its ephemeral nodes are gone afterwards."""
+        id = session_id(session)
+        with self._fault("expire_session", session=id) as control:
+            control.expire_session(id)
+
+    def drop_connections(self, session: object = EVERY) -> int:
+        """Close the connections of all clients, or of one, and return their number. The sessions stay."""
+        id = session_id(session)
+        with self._fault("drop_connections", session=id) as control:
+            return control.drop_connections(id)
+
+    def cut_off(self, session: object = EVERY) -> None:
+        """Close the connections of all clients, or of one, and let them not connect again until `heal`."""
+        id = session_id(session)
+        with self._fault("cut_off", session=id) as control:
+            control.cut_off(id)
+
+    def heal(self) -> None:
+        """Let the clients that were cut off connect again, and end an ensemble's partition."""
+        with self._fault("heal") as control:
+            control.heal()
+
+    def lose_next_answer(self, path: str | None = None, operation: str | None = None) -> None:
+        """Carry out the next request, and close its connection in place of the answer. Each call loses one answer.
+
+        With a path, or an operation such as "create" or "set", the next such request is meant.
+        """
+        with self._fault("lose_next_answer", *(given for given in (path, operation) if given is not None)) as control:
+            control.lose_next_answer(path, operation)
+
+    def advance_time(self, seconds: float | timedelta) -> Advanced:
+        """Let time pass at once, and return the sessions and the nodes that have ended in it.
+
+        A session expires if its client is not connected and its timeout is over: a connected client would have pinged.
+        Nodes whose time to live is over are deleted, and so are empty containers.
+        """
+        with self._fault("advance_time", seconds) as control:
+            return control.advance_time(seconds)
+
+    @contextmanager
+    def _fault(self, name: str, *given: object, session: object = EVERY) -> Iterator[Control]:
+        """Around a fault: note it for the log, unless its arguments are refused."""
+        control = self._control
+        shown = [repr(each) for each in given]
+        if session is not EVERY:
+            shown.append(hexadecimal(session) if isinstance(session, int) else repr(session))
+        entry = self._processes.log.stat().st_size, f"{name}({', '.join(shown)})"
+        self._done.append(entry)
+        try:
+            yield control
+        except FaultError as error:
+            self._done.remove(entry)
+            raise error.with_traceback(None) from None  # the sentence says all
+
+    @property
+    def _control(self) -> Control:
+        if self.closed:
+            raise RuntimeError(f"{self!r} has ended: use it inside its with statement, or inside its test")
+        if os.getpid() != self._processes.owner:
+            raise RuntimeError("only the process that has started a server can do this; a forked one can use .hosts")
+        return self._faults
+
+    # -- beginning and end ---------------------------------------------------------------------------------------------
+
+    def reset(self, *, new_ports: bool = False) -> None:
+        """End all sessions and faults, and empty the tree. Servers that were killed or paused serve again.
+
+        A client that still runs finds its session expired, and may open a new one. With `new_ports` it cannot: `hosts`
+        changes then.
+        """
+        self._reset(self._processes.settings, new_ports)
+
+    def begin_again(self, settings: Mapping[str, object]) -> None:
+        """Reset for another test: on new ports, and with these settings in place of the present ones."""
+        self._reset(settings_of(settings, {}), new_ports=True)
+
+    def _reset(self, settings: dict[str, str], new_ports: bool) -> None:
+        processes, control = self._processes, self._control
+        try:
+            control.clear()
+            if new_ports:
+                processes.change_client_ports(haunted=self._may_have_clients())
+            changed, processes.settings = settings != processes.settings, settings
+            processes.write_settings()
+            is_empty = False
+            with suppress(Down, TimeoutError):
+                is_empty = self._empty(changed=changed, new_ports=new_ports)
+            if not is_empty:
+                processes.start_afresh()
+                self._await_start(may_move=new_ports)
+        except BaseException:
+            self.close()  # half a reset must not reach the next test
+            raise
+        self._done.clear()
+        self._log_begins = processes.log.stat().st_size
+
+    def _empty(self, *, changed: bool, new_ports: bool) -> bool:
+        """Do the reset in the running processes, which is quick. Returns False if they must be started again."""
+        raise NotImplementedError
+
+    def _may_have_clients(self) -> bool:
+        """Whether a client may still be running: not every session was closed by its own client."""
+        with suppress(Down):
+            return bool(self._done) or any(child.ask("has_clients") for child in self._processes.children.values())
+        return True
+
+    def _await_start(self, *, may_move: bool) -> None:
+        """Wait until the servers that were just started serve clients."""
+        processes = self._processes
+        for starts_left in reversed(range(STARTS)):
+            self._faults.settle()
+            if not processes.exit_codes():
+                self._log_begins = processes.log.stat().st_size
+                return
+            if PORT_TAKEN not in processes.exit_codes() or not starts_left:
+                raise processes.why_not_started()
+            if may_move:
+                processes.change_client_ports(haunted=False)
+            processes.start_afresh()
+
+    def close(self) -> None:
+        """End the servers, and remove their folder."""
+        self._processes.close()
+
+    @property
+    def closed(self) -> bool:
+        return self._processes.closed
+
+
+def session_id(given: object) -> object:
+    """The id of a client's session, or the first part of kazoo's pair. Anything else is left to `Control` to judge."""
+    given = getattr(given, "client_id", given)
+    is_pair = isinstance(given, tuple) and len(given) == 2 and isinstance(given[1], bytes)
+    return given[0] if isinstance(given, tuple) and is_pair else given
