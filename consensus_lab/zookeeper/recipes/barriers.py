@@ -1,11 +1,14 @@
-"""Barriers: no client continues before all have arrived. The nodes are the same as kazoo's. They do not guarantee that
-all these clients are still running: a client may crash just after it has arrived, and the others continue.
+"""Barriers: no client continues before all have arrived. The nodes are the same as kazoo's and Curator's. They do not
+guarantee that all these clients are still running: a client may crash just after it has arrived, and the others
+continue.
 """
 
 from __future__ import annotations
 
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again, enter, leave
-from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
+from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, within
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_once, delete_once
 
 NODES = ("/barrier",)
 """The nodes that the recipes of this file need."""
@@ -13,23 +16,28 @@ NODES = ("/barrier",)
 READY = "ready"
 
 
-class Barrier:
+class Barrier(Recipe):
     """A node that blocks clients. They continue when it is deleted."""
-
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
 
     async def create(self) -> None:
         """Put the barrier up."""
-        await create_once(self.zk, self.path)
+        await again(self.zk.ensure_path, self.path)
 
-    async def remove(self) -> None:
-        """Let everybody pass."""
-        await delete_once(self.zk, self.path)
+    async def remove(self) -> bool:
+        """Let everybody pass. False if the barrier was not up."""
+        return await delete_once(self.zk, self.path)
 
-    async def wait(self) -> None:
-        """Wait until the node is deleted."""
+    async def wait(self, timeout: float | None = None) -> bool:  # noqa: ASYNC109
+        """Wait until the node is deleted, and return True. False if it is still there after `timeout` seconds."""
+        if timeout == 0:
+            return not await again(self.zk.exists, self.path)
+        try:
+            await within(self.zk, timeout, self._until_deleted())
+        except TimeoutError:
+            return False
+        return True
+
+    async def _until_deleted(self) -> None:
         while True:
             changed = Watcher()
             if not await again(self.zk.exists, self.path, watch=changed):
@@ -44,21 +52,29 @@ class Barrier:
         await (barrier.remove() if removes else barrier.wait())
 
 
-class DoubleBarrier:
+class DoubleBarrier(Recipe, AsyncOnly):
     """A number of clients begin together and end together: ``async with DoubleBarrier(zk, "/barrier", 3):``.
 
     Exactly so many clients use the path, for any number of rounds. A fast client is back for the next round while a
     slow one is still leaving, so two rules keep the rounds apart. A client that comes and finds `ready` knows that it
     is of an earlier round, and waits until it is gone. A client that leaves waits only for the nodes of its own round,
-    and each round has new names. Clients of kazoo keep neither rule, so share a path with them for one round only.
+    and each round has new names.
+
+    kazoo's clients keep neither rule. They get through the rounds all the same if one of ours leaves last, and deletes
+    `ready` together with its node. So on a real server our names begin with zeros, and sort before theirs.
     """
 
-    def __init__(self, zk: ZooKeeper, path: str, clients: int) -> None:
-        self.zk = zk
-        self.path = path
-        self.clients = clients
+    def __init__(
+        self, zk: ZooKeeper, path: str, clients: int = 0, identifier: str | None = None, *, num_clients: int = 0
+    ) -> None:
+        super().__init__(zk, path)
+        self.clients = clients or num_clients  # kazoo's name
+        if not isinstance(self.clients, int) or self.clients < 1:
+            raise ValueError(f"say how many clients meet at the barrier, such as DoubleBarrier(zk, {path!r}, 3)")
+        self.identifier = str(identifier or "")
         self.mine = zk.new_name()
         self.rounds = 0
+        self.participating = False
 
     async def __aenter__(self) -> None:
         await self.enter()
@@ -69,6 +85,8 @@ class DoubleBarrier:
     async def enter(self) -> None:
         """Come in, and wait until all have. If the call is cancelled, this client does not count any more."""
         self.mine = self.zk.new_name()  # the node of a cancelled call may still exist, and is deleted soon
+        if is_real(self.zk):
+            self.mine = f"{0:0{DIGITS}d}-{self.mine}"
         if self.rounds:
             self.mine += f"-round{self.rounds + 1}"  # in the simulator, `new_name` is the same each time
         self.rounds += 1
@@ -77,12 +95,13 @@ class DoubleBarrier:
         except BaseException:
             self.zk.in_background(delete_once(self.zk, f"{self.path}/{self.mine}"))
             raise
+        self.participating = True
 
     async def _come_in(self) -> None:
         """The watch is set before this client can be counted, so it cannot miss the creation of `ready`."""
         while await again(self.zk.exists, f"{self.path}/{READY}", watch=(ready := Watcher())):
             await self._wait_for_last_round()
-        await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
+        await create_once(self.zk, f"{self.path}/{self.mine}", self.identifier.encode(), ephemeral=True, makepath=True)
         present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
         if len(present) >= self.clients:
             await create_once(self.zk, f"{self.path}/{READY}")
@@ -92,7 +111,7 @@ class DoubleBarrier:
     async def _wait_for_last_round(self) -> None:
         """Wait for a change in the round before. If all its clients have crashed, nobody else deletes its `ready`."""
         changed = Watcher()
-        names = await again(self.zk.get_children, self.path, watch=changed)
+        names = await children_of(self.zk, self.path, changed)
         if names == [READY]:
             await delete_once(self.zk, f"{self.path}/{READY}")
         elif READY in names:
@@ -102,34 +121,52 @@ class DoubleBarrier:
         """Leave, and wait until all have left. The first client by name leaves last, so that all others watch one node.
         If the call is cancelled, this client still leaves, or the others would wait for it.
         """
-        members: set[str] = set()
+        self.participating = False
+        members: dict[str, int] = {}
         try:
             await self._go_out(self.mine, members)
         except BaseException:
             self.zk.in_background(self._go_out(self.mine, members))
             raise
 
-    async def _go_out(self, mine: str, members: set[str]) -> None:
+    async def _go_out(self, mine: str, members: dict[str, int]) -> None:
         """While this client's node exists, nobody is in the next round. So the nodes beside it are the `members`."""
-        while children := await again(self.zk.get_children, self.path):
+        while children := await children_of(self.zk, self.path):
             if mine in children or not members:
-                members.update(name for name in children if name != READY)
-            names = sorted(members.intersection(children))
+                members.update({name: self.zk.cnxn.last_zxid for name in sorted(children) if name != READY})
+            names = sorted(members.keys() & children)
             if names in ([], [mine]):  # []: the client that was to leave last is gone, and may have crashed
-                if names:
-                    await delete_once(self.zk, f"{self.path}/{mine}")
-                await delete_once(self.zk, f"{self.path}/{READY}")
+                await self._delete_together([name for name in (mine, READY) if name in children])
                 return
             if names[0] == mine:
-                await self._gone(names[-1])
+                await self._gone(names[-1], members)
             else:
-                await delete_once(self.zk, f"{self.path}/{mine}")
-                await self._gone(names[0])
+                if mine in names:
+                    await delete_once(self.zk, f"{self.path}/{mine}")
+                await self._gone(names[0], members)
 
-    async def _gone(self, name: str) -> None:
-        """Wait until a node is deleted."""
+    async def _delete_together(self, names: list[str]) -> None:
+        """If this client's node went first, a client of another library could come back, and find `ready` still there.
+        If `ready` went first, a new client could come in, and count that node.
+        """
+        if len(names) > 1:
+            changes = self.zk.transaction()
+            for name in names:
+                changes.delete(f"{self.path}/{name}")
+            if not any(isinstance(result, Exception) for result in await again(changes.commit)):
+                return
+        for name in names:  # only one is there, or the first answer was lost
+            await delete_once(self.zk, f"{self.path}/{name}")
+
+    async def _gone(self, name: str, members: dict[str, int]) -> None:
+        """Wait until a member's node is deleted. kazoo uses the same name in each round, so a node that was created
+        after the zxid at which the member was seen is not the member's.
+        """
         changed = Watcher()
-        if await again(self.zk.exists, f"{self.path}/{name}", watch=changed):
+        stat = await again(self.zk.exists, f"{self.path}/{name}", watch=changed)
+        if stat and stat.czxid > members[name]:
+            del members[name]
+        elif stat:
             await changed
 
     @classmethod

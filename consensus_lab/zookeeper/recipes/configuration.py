@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
 from consensus_lab.zookeeper.recipes.exactly_once import commit_once
 
 NODES = ("/config",)
@@ -19,12 +20,8 @@ NODES = ("/config",)
 Parts = Mapping[str, bytes]
 
 
-class Configuration:
+class Configuration(Recipe):
     """``await Configuration(zk, "/config").publish({"host": b"10.0.0.1", "port": b"80"})``."""
-
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
 
     async def publish(self, parts: Parts) -> None:
         """Write a new version, and make it the current one. The last version stays, because clients may still read it.
@@ -32,7 +29,8 @@ class Configuration:
         """
         zk, path = self.zk, self.path
         while True:
-            folder = await again(zk.create, f"{path}/version-", sequence=True)  # after a lost answer one is left over
+            # after a lost answer one is left over
+            folder = await again(zk.create, f"{path}/version-", sequence=True, makepath=True)
             changes = zk.transaction()
             for name, value in parts.items():
                 changes.create(f"{folder}/{name}", value)
@@ -63,16 +61,15 @@ class Configuration:
 
     async def read(self, watch: Watcher | None = None) -> dict[str, bytes]:
         """The parts of the current version. Empty before the first one. The watch gets an event for the next one."""
-        while True:
-            name, _ = await again(self.zk.get, self.path, watch=watch)
-            if not name:
-                return {}
+        while name := await data_of(self.zk, self.path, watch):
             folder = f"{self.path}/{name.decode()}"
             try:
                 names: list[str] = await again(self.zk.get_children, folder)
                 return {each: (await again(self.zk.get, f"{folder}/{each}"))[0] for each in sorted(names)}
-            except NoNodeError:
-                continue  # two versions came while this one was read
+            except NoNodeError:  # two versions came while this one was read
+                if await data_of(self.zk, self.path) == name:
+                    raise NoNodeError(f"{folder}: somebody has deleted the current version; publish one") from None
+        return {}
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:
@@ -90,18 +87,17 @@ class Configuration:
             await changed
 
 
-class Follower:
+class Follower(Recipe):
     """Keeps up with the data of one node."""
 
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
-
     async def newer(self, known: bytes) -> bytes:
-        """Wait until the node has other data than this, and return it."""
+        """Wait until the node has other data than this, and return it.
+
+        A node that does not exist counts as empty.
+        """
         while True:
             changed = Watcher()
-            data: bytes = (await again(self.zk.get, self.path, watch=changed))[0]
+            data = await data_of(self.zk, self.path, watch=changed)
             if data != known:
                 return data
             await changed

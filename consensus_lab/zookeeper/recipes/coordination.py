@@ -18,7 +18,8 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once, number
+from consensus_lab.zookeeper.recipes.basics import children_of, tidy
+from consensus_lab.zookeeper.recipes.exactly_once import append_once, number
 
 NODES = ("/commands", "/progress")
 """The nodes that the recipes of this file need."""
@@ -29,7 +30,7 @@ Do = Callable[[int, bytes], Awaitable[object]]
 
 async def give_command(zk: ZooKeeper, path: str, text: bytes) -> None:
     """The console, which sends commands."""
-    await commit_once(zk, zk.transaction().create(f"{path}/command-", text, sequence=True), beside=path)
+    await append_once(zk, f"{tidy(path)}/command-", [text], beside=tidy(path))
 
 
 class Worker:
@@ -37,8 +38,8 @@ class Worker:
 
     def __init__(self, zk: ZooKeeper, commands: str, progress: str, name: str) -> None:
         self.zk = zk
-        self.commands = commands
-        self.mine = f"{progress}/{name}"
+        self.commands = tidy(commands)
+        self.mine = tidy(f"{progress}/{name}")
 
     async def last_done(self) -> int:
         """The number of the last command that this worker has noted; -1 before the first."""
@@ -52,7 +53,7 @@ class Worker:
         last = await self.last_done()
         while True:
             given = Watcher()
-            names: list[str] = await again(self.zk.get_children, self.commands, watch=given)
+            names = await children_of(self.zk, self.commands, watch=given)
             later = [name for name in names if number(name) > last]
             if later:
                 return min(later, key=number)
@@ -71,7 +72,7 @@ class Worker:
         """
         while True:
             try:
-                await again(self.zk.create, self.mine, str(done).encode())
+                await again(self.zk.create, self.mine, str(done).encode(), makepath=True)
                 return
             except NodeExistsError:
                 noted, stat = await again(self.zk.get, self.mine)

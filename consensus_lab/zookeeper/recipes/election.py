@@ -1,4 +1,6 @@
-"""Master election: one client leads, and if it fails, the next one does. The nodes are the same as in kazoo's Election.
+"""Master election: one client leads, and if it fails, the next one does. It shares a path with kazoo's Election, and
+with Curator's LeaderSelector or LeaderLatch.
+
 It does not guarantee that an old master knows in time that it has been replaced. So a master stops as soon as its
 connection is lost. If it waited until it hears that its session has expired, another master could already lead. A
 master that was paused cannot stop in time. So a store must refuse the writes of an old master by its number, as with a
@@ -7,7 +9,10 @@ lock.
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any
 
 from consensus_lab.zookeeper.client import KazooState, Watcher, ZooKeeper, enter, leave
 from consensus_lab.zookeeper.recipes.locks import Lock
@@ -19,12 +24,34 @@ NODES = ("/election",)
 class Election(Lock):
     """``await Election(zk, "/election").run(lead)``: `lead` is called when this client is the master."""
 
-    async def run(self, lead: Callable[[Watcher], Awaitable[object]]) -> None:
+    async def run(self, lead: Callable[..., Awaitable[object]], *args: Any, **kwargs: Any) -> None:
         """Wait to be elected, and lead. The watcher that `lead` is given fires when the connection is lost."""
+        _refuse_misfit(lead, args, kwargs)
         async with self:
             lost = self.zk.state_change()
             if self.zk.state is KazooState.CONNECTED:
-                await lead(lost)
+                await _awaitable(lead(lost, *args, **kwargs))
+
+
+HOW_TO_LEAD = (
+    "the master's function must be like `async def lead(lost, ...):`. It gets a watcher that fires when the connection "
+    "is lost, and then the further arguments of `run`"
+)
+
+
+def _refuse_misfit(lead: Callable[..., object], args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+    """Fail now, and not days later, when this client is elected."""
+    try:
+        with suppress(ValueError):  # Python does not know its parameters
+            inspect.signature(lead).bind(None, *args, **kwargs)
+    except TypeError:
+        raise TypeError(HOW_TO_LEAD) from None
+
+
+def _awaitable(leading: object) -> Awaitable[object]:
+    if not inspect.isawaitable(leading):
+        raise TypeError(HOW_TO_LEAD)
+    return leading
 
 
 class Master(Election):

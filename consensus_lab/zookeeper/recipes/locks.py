@@ -1,4 +1,5 @@
-"""Locks: the exclusive one, and the shared one for readers and writers. The nodes are kazoo's.
+"""Locks: the exclusive one, and the shared one for readers and writers. They share a path with the locks of kazoo and
+of Curator.
 
 Each client creates a sequential node below the lock's path, and holds the lock when no node that it must wait for has a
 lower number. It watches only the nearest of these nodes. So when that node is deleted, no other client is woken. No
@@ -9,40 +10,85 @@ which `async with` returns (fencing).
 
 from __future__ import annotations
 
-from typing import ClassVar
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import ClassVar, NoReturn
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, enter, leave, write
+from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.recipes import curator
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_numbered, delete_once, number
 
 NODES = ("/lock",)
 """The nodes that the recipes of this file need."""
 
 
-class Lock:
-    """``async with Lock(zk, "/lock") as token:``. The path must exist. Each task needs a Lock of its own."""
+class LockTimeout(TimeoutError):
+    """The lock was not free in time."""
+
+
+class Lock(Recipe, AsyncOnly):
+    """``async with Lock(zk, "/lock") as token:``. Each task needs a Lock of its own. `contenders` shows the
+    `identifier`. `extra_lock_patterns` are regular expressions for what stands before the number in the nodes of other
+    libraries.
+    """
 
     name: ClassVar[str] = "__lock__"
-    waits_for: ClassVar[tuple[str, ...]] = ("__lock__",)
+    waits_for: ClassVar[tuple[str, ...]] = ("__lock__", *curator.WRITERS)
 
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
+    def __init__(
+        self, zk: ZooKeeper, path: str, identifier: str | None = None, extra_lock_patterns: Iterable[str] = ()
+    ) -> None:
+        super().__init__(zk, path)
+        self.identifier = str(identifier or "")
+        is_one = isinstance(extra_lock_patterns, str)
+        self.extra_lock_patterns = (str(extra_lock_patterns),) if is_one else tuple(extra_lock_patterns)
+        self.beside_curator = is_real(zk)  # a simulated run has no such clients, and keeps the short names
         self.mine = ""
-        self.in_use = False
+        self.in_use = self.is_acquired = False
+        self._behind = 0  # the node of Curator's that this client's follows
 
     async def __aenter__(self) -> int:
+        await self.acquire()
+        return number(self.mine)
+
+    async def acquire(self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True) -> bool:  # noqa: ASYNC109
+        """Wait for the lock, and return True. With `blocking=False`, return False if it is not free. Raises LockTimeout
+        after `timeout` seconds.
+        """
+        if not ephemeral:
+            raise ValueError("a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`")
         if self.in_use:
+            if not blocking:
+                return False
             raise RuntimeError("this Lock is in use: give each task a Lock of its own, with the same path")
-        self.in_use, self.mine = True, ""
+        try:
+            if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
+                return True
+        except TimeoutError:
+            pass
+        if blocking:
+            raise LockTimeout(f"the lock {self.path} was not free within {timeout} seconds")
+        return False
+
+    async def _acquire(self, *, waits: bool) -> bool:
+        self.in_use, self.mine, self._behind = True, "", 0
         try:
             self.mine = await self.stand_in_line()
-            await self.wait_for_turn()
+            if waits:
+                await self.wait_for_turn()
+            elif await self.before():
+                await self.__aexit__()
+                return False
         except BaseException:  # such as a time limit: the clients behind must not wait for a node that nobody uses
             self.in_use = False
             if self.mine:
                 self.zk.in_background(delete_once(self.zk, f"{self.path}/{self.mine}"))
             raise
-        return number(self.mine)
+        self.is_acquired = True
+        return True
 
     async def wait_for_turn(self) -> None:
         """Wait until no node stands before this client's."""
@@ -51,7 +97,10 @@ class Lock:
 
     async def stand_in_line(self) -> str:
         """Create this client's node, once, and return its name."""
-        return await create_numbered(self.zk, self.path, self.zk.new_name() + self.name)
+        prefix = self.zk.new_name()
+        if self.beside_curator:
+            prefix = curator.placed(prefix, self._behind, keeps_readers_out=curator.READER in self.waits_for)
+        return await create_numbered(self.zk, self.path, prefix + self.name, self.identifier.encode())
 
     async def wait_until_gone(self, name: str) -> None:
         """Wait until a node is deleted. It may already be deleted since the list was read."""
@@ -61,21 +110,70 @@ class Lock:
 
     async def before(self) -> str | None:
         """The nearest node that this client has to wait for."""
-        names = await again(self.zk.get_children, self.path)
-        self.refuse_if_missing(names)
-        return max(filter(self.must_wait_for, names), key=number, default=None)
+        return max(filter(self.must_wait_for, await self.line()), key=number, default=None)
+
+    async def line(self, watch: Watcher | None = None) -> list[str]:
+        """The names of all nodes in line, in no order."""
+        while True:
+            names = await children_of(self.zk, self.path, watch)
+            self.refuse_if_missing(names)
+            if curator.overtaken(names, self.mine) is None:
+                return names
+            await self._stand_behind_curator(names)
+
+    async def _stand_behind_curator(self, names: list[str]) -> None:
+        """Take a new place, until Curator sorts it right: see `curator`. The wrong nodes stay until then. They hold up
+        Curator's clients, which could otherwise get in between again and again.
+        """
+        wrong = []
+        try:
+            while (last := curator.overtaken(names, self.mine)) is not None:
+                wrong.append(self.mine)
+                self._behind = last
+                self.mine = await self.stand_in_line()
+                names = await children_of(self.zk, self.path)
+            while wrong:
+                await delete_once(self.zk, f"{self.path}/{wrong.pop()}")
+        finally:
+            for name in wrong:
+                self.zk.in_background(delete_once(self.zk, f"{self.path}/{name}"))
 
     def refuse_if_missing(self, names: list[str]) -> None:
         """Raise NoNodeError if somebody has deleted this client's node: the clients behind do not wait for it."""
         if self.mine not in names:
-            raise NoNodeError(f"{self.path}/{self.mine}")
+            raise NoNodeError(f"{self.path}/{self.mine}: somebody has deleted this client's place in line")
 
     def must_wait_for(self, name: str) -> bool:
         """Whether the node stands before this client's, and keeps it out."""
-        return name[:-DIGITS].endswith(self.waits_for) and number(name) < number(self.mine)
+        return self.is_one_of(self.waits_for, name) and number(name) < number(self.mine)
+
+    def is_one_of(self, kinds: Iterable[str], name: str) -> bool:
+        """Whether one of these kinds, or an extra pattern, stands before the number in this name."""
+        return bool(re.search(rf"(?:{'|'.join((*kinds, *self.extra_lock_patterns))})\d{{{DIGITS}}}$", name))
+
+    async def contenders(self) -> list[str]:
+        """The identifiers of those who hold the lock or wait for it, in the order of the line."""
+        found = []
+        names = await children_of(self.zk, self.path)
+        for name in sorted((name for name in names if self.is_one_of((self.name, *self.waits_for), name)), key=number):
+            with suppress(NoNodeError):
+                data, _ = await again(self.zk.get, f"{self.path}/{name}")
+                found.append((data or b"").decode(errors="replace"))
+        return found
+
+    async def release(self) -> bool:
+        """Give the lock up. False if this Lock does not hold it."""
+        if held := self.is_acquired:
+            await self.__aexit__()
+        return held
+
+    def cancel(self) -> NoReturn:
+        raise TypeError(
+            "to stop waiting, cancel the task that waits, with `task.cancel()`, or give `acquire` a timeout"
+        )
 
     async def __aexit__(self, *error: object) -> None:
-        self.in_use = False
+        self.in_use = self.is_acquired = False
         await delete_once(self.zk, f"{self.path}/{self.mine}")
 
     @classmethod
@@ -87,14 +185,13 @@ class Lock:
 class WriteLock(Lock):
     """The shared lock, to write: alone."""
 
-    waits_for = ("__lock__", "__rlock__")
+    waits_for = (*Lock.waits_for, "__rlock__", curator.READER)
 
 
 class ReadLock(Lock):
     """The shared lock for reading. Several readers can hold it at once."""
 
     name = "__rlock__"
-    waits_for = ("__lock__",)
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:
@@ -114,9 +211,7 @@ class HerdLock(Lock):
     async def wait_for_turn(self) -> None:
         while True:
             changed = Watcher()
-            names = await again(self.zk.get_children, self.path, watch=changed)
-            self.refuse_if_missing(names)
-            if not any(map(self.must_wait_for, names)):
+            if not any(map(self.must_wait_for, await self.line(changed))):
                 return
             await changed
 

@@ -5,20 +5,23 @@ does not report every single change: two changes may cause only one event, so th
 
 from __future__ import annotations
 
+from typing import NoReturn
+
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once, own_name
 
 NODES = ("/party",)
 """The nodes that the recipes of this file need."""
 
 
-class Party:
+class Party(Recipe, AsyncOnly):
     """``async with Party(zk, "/party", "host-1"):``: a member for as long as the block runs, or the session lives."""
 
-    def __init__(self, zk: ZooKeeper, path: str, identifier: str = "") -> None:
-        self.zk = zk
-        self.path = path
-        self.identifier = identifier or zk.me
+    def __init__(self, zk: ZooKeeper, path: str, identifier: str | None = "") -> None:
+        super().__init__(zk, path)
+        self.identifier = str(identifier or zk.me)
         self._name = zk.new_name()
 
     @property
@@ -29,11 +32,11 @@ class Party:
     async def join(self) -> None:
         """Become a member, for as long as this session lives."""
         self._name = own_name(self.zk, self._name)
-        await create_once(self.zk, self.mine, self.identifier.encode(), ephemeral=True)
+        await create_once(self.zk, self.mine, self.identifier.encode(), ephemeral=True, makepath=True)
 
-    async def leave(self) -> None:
+    async def leave(self) -> bool:
         """Stop being a member."""
-        await delete_once(self.zk, self.mine)
+        return await delete_once(self.zk, self.mine)
 
     async def __aenter__(self) -> Party:
         await self.join()
@@ -45,12 +48,16 @@ class Party:
     async def members(self, watch: Watcher | None = None) -> frozenset[str]:
         """The identifiers of all members. The watch gets an event when a member joins or leaves."""
         found = set()
-        for name in await again(self.zk.get_children, self.path, watch=watch):
+        for name in await children_of(self.zk, self.path, watch):
             try:
-                found.add((await again(self.zk.get, f"{self.path}/{name}"))[0].decode())
+                data, _ = await again(self.zk.get, f"{self.path}/{name}")
             except NoNodeError:
                 continue
+            found.add((data or b"").decode(errors="replace"))
         return frozenset(found)
+
+    def __iter__(self) -> NoReturn:
+        raise TypeError("a loop cannot wait for ZooKeeper: write `for member in await party.members():`")
 
     async def changes(self, known: frozenset[str]) -> tuple[frozenset[str], frozenset[str]]:
         """Wait until the list differs from this one. Returns the members that joined and those that left."""

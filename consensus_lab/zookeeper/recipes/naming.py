@@ -5,27 +5,28 @@ if an answer is lost, its number is lost, too.
 
 from __future__ import annotations
 
-from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, ZooKeeper, again, enter, leave
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once, number
+from contextlib import suppress
+from typing import Any, Literal, NoReturn
+
+from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, NoNodeError, ZooKeeper, again, enter, leave
+from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
+from consensus_lab.zookeeper.recipes.exactly_once import commit_once, delete_once, number
 
 NODES = ("/ids", "/counter")
 """The nodes that the recipes of this file need."""
 
 
-class Numbers:
+class Numbers(Recipe):
     """``await Numbers(zk, "/ids").next()``."""
-
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
 
     async def next(self) -> int:
         """A number that no other client gets. Its node is not needed any more, because the parent keeps the count."""
         while True:
             try:
-                made = await self.zk.create(f"{self.path}/id-", ephemeral=True, sequence=True)
+                made = await self.zk.create(f"{self.path}/id-", ephemeral=True, sequence=True, makepath=True)
             except ConnectionLoss:
                 continue  # the first number may be lost, but a new one is fine
+            self.zk.in_background(delete_once(self.zk, made))
             return number(made)
 
     @classmethod
@@ -34,30 +35,66 @@ class Numbers:
         await enter(f"id {await cls(zk, '/ids').next()}")
 
 
-class Counter:
-    """A number in a node, as text: kazoo's Counter reads it, too."""
+class Counter(Recipe):
+    """A number in a node, as text: kazoo's Counter reads it, too. It begins at `default`, which may be a float. With
+    `support_curator=True` it has the four bytes of Curator's SharedCount and DistributedAtomicInteger, and with
+    `"long"` the eight of DistributedAtomicLong.
+    """
 
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
+    def __init__(
+        self, zk: ZooKeeper, path: str, default: float = 0, support_curator: bool | Literal["long"] = False
+    ) -> None:
+        super().__init__(zk, path)
+        self.default = default
+        self.width = 8 if support_curator == "long" else 4 if support_curator else 0  # in bytes; 0 is text
+        if self.width and not isinstance(default, int):
+            raise TypeError("Curator counts in whole numbers: write `default=0`, or leave out `support_curator`")
 
-    async def value(self) -> int:
+    async def value(self) -> Any:
         """The number that the counter has now."""
-        return int((await again(self.zk.get, self.path))[0] or b"0")
+        return self._number(await data_of(self.zk, self.path))
 
-    async def add(self, amount: int) -> int:
+    async def add(self, amount: float) -> Any:
         """Add to the counter exactly once. If another client was faster, the write is refused, and tried again with the
         new number.
         """
+        if not isinstance(amount, int | type(self.default)):
+            raise TypeError(f"this counter cannot add {amount!r}: for fractions, make it with `default=0.0`")
         while True:
-            data, stat = await again(self.zk.get, self.path)
-            total = int(data or b"0") + amount
-            change = self.zk.transaction().set_data(self.path, str(total).encode(), stat.version)
             try:
-                await commit_once(self.zk, change, beside=self.path)
+                data, stat = await again(self.zk.get, self.path)
+            except NoNodeError:
+                await again(self.zk.ensure_path, self.path)
+                data, stat = await again(self.zk.get, self.path)
+            total = self._number(data) + amount
+            change = self.zk.transaction().set_data(self.path, self._data(total), stat.version)
+            try:
+                await commit_once(self.zk, change, beside=self.path, or_below=True)
             except BadVersionError:
                 continue
             return total
+
+    def _number(self, data: bytes | None) -> Any:
+        if not data:
+            return self.default
+        if len(data) == self.width:
+            return int.from_bytes(data, "big", signed=True)
+        if not self.width:
+            with suppress(ValueError):
+                return type(self.default)(data)
+        raise ValueError(
+            f"{self.path} holds {data[:20]!r}, which this counter cannot read: write `support_curator=True` for four "
+            'bytes of Curator, `support_curator="long"` for eight, `default=0.0` for a fraction, and none for digits'
+        )
+
+    def _data(self, total: Any) -> bytes:
+        return int.to_bytes(total, self.width, "big", signed=True) if self.width else str(total).encode()
+
+    def __add__(self, amount: float) -> NoReturn:
+        raise TypeError(f"`+=` and `-=` cannot wait for ZooKeeper: write `await counter.add({amount!r})`")
+
+    def __sub__(self, amount: float) -> NoReturn:
+        self.__add__(-amount)
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

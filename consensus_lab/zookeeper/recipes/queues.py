@@ -6,10 +6,12 @@ must allow this.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from typing import overload
 
 from consensus_lab.zookeeper.client import (
+    ConnectionLoss,
     NodeExistsError,
     NoNodeError,
     Watcher,
@@ -19,16 +21,31 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once, delete_once
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy, within
+from consensus_lab.zookeeper.recipes.exactly_once import append_once, commit_once, delete_once
 
 NODES = ("/queue", "/queue/entries", "/queue/taken")
 """The nodes that the recipes of this file need."""
 
 
+CURATORS = "qn-"
+"""What the name of an element of Curator's SimpleDistributedQueue begins with."""
+
+
 async def put(zk: ZooKeeper, path: str, value: bytes, priority: int = 100) -> None:
-    """Add an element exactly once."""
-    entry = f"{path}/entry-{priority:03d}-"
-    await commit_once(zk, zk.transaction().create(entry, value, sequence=True), beside="/" + path.split("/")[1])
+    """Add an element exactly once. The receipt is next to the queue: kazoo takes each child for an element."""
+    await append_once(zk, f"{path}/{_prefix([value], priority)}", [value], beside=tidy(path))
+
+
+def _prefix(values: Sequence[bytes], priority: int) -> str:
+    """What the names of these elements begin with. They are sorted as text, so a priority has three digits."""
+    if not isinstance(values, list | tuple) or not all(isinstance(value, bytes) for value in values):
+        raise TypeError("an element is bytes, such as b'text' or text.encode(), and `put_all` takes a list of them")
+    if not isinstance(priority, int):
+        raise TypeError(f"a priority is a whole number from 0 to 999, not {priority!r}")
+    if not 0 <= priority <= 999:
+        raise ValueError(f"a priority is a whole number from 0 to 999, not {priority}")
+    return f"entry-{priority:03d}-"
 
 
 def entries(names: list[str]) -> list[str]:
@@ -42,32 +59,52 @@ Do = Callable[[bytes], Awaitable[object]]
 """Works on an element."""
 
 
-class Queue:
-    """``await Queue(zk, "/queue").get()``."""
+class Queue(Recipe):
+    """``await Queue(zk, "/queue").get()``. With `support_curator` the elements have the names of Curator's
+    SimpleDistributedQueue, and no priorities.
+    """
 
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
+    def __init__(self, zk: ZooKeeper, path: str, *, support_curator: bool = False) -> None:
+        super().__init__(zk, path)
+        self.support_curator = support_curator
 
     async def put(self, value: bytes, priority: int = 100) -> None:
         """Add an element. Elements with a lower priority number are taken first."""
-        await put(self.zk, self.path, value, priority)
+        prefix = _prefix([value], priority)
+        if self.support_curator and priority != 100:
+            raise ValueError("Curator's queue has no priorities: leave out `priority`, or `support_curator`")
+        await append_once(self.zk, f"{self.path}/{CURATORS if self.support_curator else prefix}", [value], self.path)
 
     async def get(self) -> bytes:
         """Take the first element. If the queue is empty, wait for one."""
         while True:
             changed = Watcher()
-            for name in entries(await again(self.zk.get_children, self.path, watch=changed)):
+            for name in await self._elements(watch=changed):
                 value = await self._take(name)
                 if value is not None:
                     return value
             await changed
 
+    async def poll(self) -> bytes | None:
+        """Take the first element. If the queue is empty, return None, as kazoo's `get` does."""
+        while names := await self._elements():
+            if (value := await self._take(names[0])) is not None:
+                return value
+        return None
+
+    async def size(self) -> int:
+        """The number of elements."""
+        return len(await self._elements())
+
+    async def _elements(self, watch: Watcher | None = None) -> list[str]:
+        names = await children_of(self.zk, self.path, watch)
+        return sorted(name for name in names if name.startswith(CURATORS)) if self.support_curator else entries(names)
+
     async def _take(self, name: str) -> bytes | None:
         """Delete an element, and return it. None if another consumer was faster."""
         path = f"{self.path}/{name}"
         try:
-            value: bytes = (await again(self.zk.get, path))[0]
+            value: bytes = (await again(self.zk.get, path))[0] or b""
             take, put_back = self.zk.transaction().delete(path), self.zk.transaction().create(path, value)
             await commit_once(self.zk, take, beside=self.path, undo=put_back)
         except NoNodeError:
@@ -87,17 +124,25 @@ class Queue:
         await enter((await queue.get()).decode())
 
 
-class LockingQueue:
+class LockingQueue(Recipe):
     """``await queue.work(do)``; or ``value = await queue.get()``, then the work, then ``await queue.consume()``."""
 
     def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
+        super().__init__(zk, path)
         self.mine = ""  # the element that this client works on
+        self._me = b""  # the data of its mark
 
     async def put(self, value: bytes, priority: int = 100) -> None:
         """Add an element. Elements with a lower priority number are taken first."""
-        await put(self.zk, f"{self.path}/entries", value, priority)
+        await self.put_all([value], priority)
+
+    async def put_all(self, values: Sequence[bytes], priority: int = 100) -> None:
+        """Add several elements: all of them, or none."""
+        await append_once(self.zk, f"{self.path}/entries/{_prefix(values, priority)}", values, beside=self.path)
+
+    async def size(self) -> int:
+        """The number of elements, with those that somebody works on."""
+        return len(entries(await children_of(self.zk, f"{self.path}/entries")))
 
     async def work(self, do: Do) -> None:
         """Take an element and process it. If this client crashes before the end, or `do` raises an error, another one
@@ -115,16 +160,34 @@ class LockingQueue:
             raise
         await self.consume()
 
-    async def get(self) -> bytes:
-        """Take the first element that no client is processing. If there is none, wait for one."""
+    @overload
+    async def get(self) -> bytes: ...
+    @overload
+    async def get(self, timeout: float | None) -> bytes | None: ...  # noqa: ASYNC109
+    async def get(self, timeout: float | None = None) -> bytes | None:  # noqa: ASYNC109
+        """Take the first element that no client is processing. If there is none, wait for one. Returns None after
+        `timeout` seconds.
+        """
+        if await self.holds_lock():
+            raise RuntimeError(
+                "this LockingQueue has an element already: call `consume` or `release` first, and give each task a "
+                "LockingQueue of its own"
+            )
+        try:
+            return await within(self.zk, timeout, self._get(waits=timeout != 0))
+        except TimeoutError:
+            return None
+
+    async def _get(self, *, waits: bool) -> bytes | None:
         while True:
             changed, freed = Watcher(), Watcher()
-            waiting = entries(await again(self.zk.get_children, f"{self.path}/entries", watch=changed))
-            taken = await again(self.zk.get_children, f"{self.path}/taken", watch=freed)
+            waiting = entries(await children_of(self.zk, f"{self.path}/entries", changed))
+            taken = await children_of(self.zk, f"{self.path}/taken", freed)
             for name in waiting:
                 if name not in taken and (value := await self._take(name)) is not None:
-                    self.mine = name
                     return value
+            if not waits:
+                return None
             await self.zk.first(changed, freed)
 
     async def _take(self, name: str) -> bytes | None:
@@ -135,44 +198,79 @@ class LockingQueue:
                 return None
             value = await self._data(f"{self.path}/entries/{name}")
         except BaseException:
-            self.zk.in_background(self._unmark(mark, me))
+            self.zk.in_background(self._unmark_if_mine(mark, me))
             raise
         if value is None:
             await delete_once(self.zk, mark)  # it was done between the two looks
+        else:
+            self.mine, self._me = name, me
         return value
 
     async def _mark(self, mark: str, me: bytes) -> bool:
         """Create a mark. False if another consumer has created it."""
         try:
-            await again(self.zk.create, mark, me, ephemeral=True)
+            await again(self.zk.create, mark, me, ephemeral=True, makepath=True)
         except NodeExistsError:
             return await self._data(mark) == me  # it is from an attempt whose answer was lost
         return True
 
     async def _unmark(self, mark: str, me: bytes) -> None:
-        """Delete a mark if a cancelled call has created it."""
+        """Delete this client's mark. After a lost answer the request must not simply be sent again: by then another
+        consumer may have a mark of the same name, and would lose it while it works.
+        """
+        while True:
+            try:
+                with suppress(NoNodeError):
+                    await self.zk.delete(mark)
+                return
+            except ConnectionLoss:
+                if not await self._is_mine(mark, me):
+                    return
+
+    async def _unmark_if_mine(self, mark: str, me: bytes) -> None:
+        """Delete a mark if a cancelled call has left it."""
+        if await self._is_mine(mark, me):
+            await self._unmark(mark, me)
+
+    async def _is_mine(self, mark: str, me: bytes) -> bool:
         await again(self.zk.sync, mark)
-        if await self._data(mark) == me:
-            await delete_once(self.zk, mark)
+        return await self._data(mark) == me
 
     async def _data(self, path: str) -> bytes | None:
         """The data of a node. None if it was deleted."""
         try:
-            data: bytes = (await again(self.zk.get, path))[0]
+            return (await again(self.zk.get, path))[0] or b""
         except NoNodeError:
             return None
-        return data
 
-    async def consume(self) -> None:
-        """Delete the element and its mark, because the work is done."""
-        name, self.mine = self.mine, ""
-        await delete_once(self.zk, f"{self.path}/entries/{name}")
-        await delete_once(self.zk, f"{self.path}/taken/{name}")
+    async def holds_lock(self) -> bool:
+        """Whether this client has an element, and its mark is still there."""
+        return bool(self.mine) and await self._is_mine(f"{self.path}/taken/{self.mine}", self._me)
 
-    async def release(self) -> None:
-        """Give the element back: the work is not done, and another consumer may take it."""
+    def _let_go(self) -> str:
+        """The name of this client's element. Empty if it has none, or took it in a session that has ended since: then
+        the element may be another consumer's.
+        """
         name, self.mine = self.mine, ""
-        await delete_once(self.zk, f"{self.path}/taken/{name}")
+        return name if self._me.startswith(self.zk.me.encode()) else ""
+
+    async def consume(self) -> bool:
+        """Delete the element and its mark, because the work is done. False if this client has none."""
+        if name := self._let_go():
+            await delete_once(self.zk, f"{self.path}/entries/{name}")
+            await delete_once(self.zk, f"{self.path}/taken/{name}")
+        return bool(name)
+
+    async def release(self) -> bool:
+        """Give the element back: the work is not done, and another consumer may take it. False if there is none."""
+        if name := self._let_go():
+            mark, me = f"{self.path}/taken/{name}", self._me
+            try:
+                await self._unmark(mark, me)
+            except BaseException:
+                self.zk.in_background(self._unmark_if_mine(mark, me))
+                raise
+        return bool(name)
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

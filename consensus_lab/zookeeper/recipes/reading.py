@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from consensus_lab.zookeeper.client import ZnodeStat, ZooKeeper, again
+from consensus_lab.zookeeper.client import ZnodeStat, again
+from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
 
 
-class Reader:
+class Reader(Recipe):
     """Reads one node, also if the client's server is behind the others: ``await Reader(zk, "/order").recent()``."""
-
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
 
     async def recent(self) -> bytes:
         """The data after the client's server has caught up with its leader.
@@ -20,8 +17,7 @@ class Reader:
         It can still be old if that leader has been replaced and does not know it yet, because `sync` asks no majority.
         """
         await again(self.zk.sync, self.path)
-        data: bytes = (await again(self.zk.get, self.path))[0]
-        return data
+        return await data_of(self.zk, self.path)
 
     async def certain(self) -> bytes:
         """Data that the node had at some moment of this call.
@@ -30,8 +26,7 @@ class Reader:
         logged it, and when the client's server has applied all that came before.
         """
         await again(self.zk.transaction().check(self.path, -1).commit)
-        data: bytes = (await again(self.zk.get, self.path))[0]
-        return data
+        return await data_of(self.zk, self.path)
 
 
 class Changes(NamedTuple):

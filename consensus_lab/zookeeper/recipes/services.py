@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.client import (
     again,
     enter,
 )
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy
 from consensus_lab.zookeeper.recipes.exactly_once import commit_once, create_once, own_name
 
 NODES = ("/services", "/services/web", "/loads")
@@ -28,7 +29,7 @@ class Instance:
 
     def __init__(self, zk: ZooKeeper, path: str, name: str, address: str, port: int) -> None:
         self.zk = zk
-        self.path = path
+        self.path = tidy(path)
         self.name = name
         self.address = address
         self.port = port
@@ -63,39 +64,33 @@ class Instance:
 async def instances(zk: ZooKeeper, path: str, name: str) -> list[dict[str, Any]]:
     """Every instance of a service that is listed now, in the order of their ids. Empty if there is no such service."""
     found = []
-    try:
-        ids: list[str] = await again(zk.get_children, f"{path}/{name}")
-    except NoNodeError:
-        return []
-    for id in sorted(ids):
+    for id in sorted(await children_of(zk, tidy(f"{path}/{name}"))):
         try:
-            found.append(json.loads((await again(zk.get, f"{path}/{name}/{id}"))[0]))
+            found.append(json.loads((await again(zk.get, tidy(f"{path}/{name}/{id}")))[0]))
         except NoNodeError:
             continue
     return found
 
 
-class LoadBalancer:
+class LoadBalancer(Recipe):
     """``await LoadBalancer(zk, "/loads").take()``. Each server has a node below the path, with its load as text."""
-
-    def __init__(self, zk: ZooKeeper, path: str) -> None:
-        self.zk = zk
-        self.path = path
 
     async def take(self) -> str:
         """Choose the server with the lowest load, and add one to its load. The number is written only if no other
         client has changed it. Otherwise two clients could choose the same server, and only one would be counted.
         """
         while True:
-            names: list[str] = sorted(await again(self.zk.get_children, self.path))
-            loads = {name: await again(self.zk.get, f"{self.path}/{name}") for name in names}
-            name = min(loads, key=lambda each: int(loads[each][0] or b"0"))
-            data, stat = loads[name]
-            load = str(int(data or b"0") + 1).encode()
-            change = self.zk.transaction().set_data(f"{self.path}/{name}", load, stat.version)
+            names = sorted(await children_of(self.zk, self.path))
+            if not names:
+                raise NoNodeError(f"{self.path}: no server is listed below this node")
             try:
+                loads = {name: await again(self.zk.get, f"{self.path}/{name}") for name in names}
+                name = min(loads, key=lambda each: int(loads[each][0] or b"0"))
+                data, stat = loads[name]
+                load = str(int(data or b"0") + 1).encode()
+                change = self.zk.transaction().set_data(f"{self.path}/{name}", load, stat.version)
                 await commit_once(self.zk, change, beside=self.path)
-            except BadVersionError:
+            except (BadVersionError, NoNodeError):  # another client was faster, or a server is gone
                 continue
             return name
 

@@ -1,0 +1,78 @@
+"""What all recipes need: a path that may not exist yet, and a limit to how long they wait."""
+
+from __future__ import annotations
+
+from collections.abc import Coroutine
+from contextlib import AbstractAsyncContextManager
+from typing import Any, Protocol, TypeVar, cast
+
+from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+
+T = TypeVar("T")
+
+
+class Recipe:
+    """A client, and the path on which it uses a recipe."""
+
+    def __init__(self, zk: ZooKeeper, path: str) -> None:
+        self.zk = zk
+        self.path = tidy(path)
+
+
+def tidy(path: str) -> str:
+    """``/a/b`` for ``a/b/``, as in kazoo."""
+    if not isinstance(path, str):
+        raise TypeError(f"a recipe's path is text, such as '/app/lock', not {cited(repr(path))}")
+    return "/" + "/".join(filter(None, path.split("/")))
+
+
+async def children_of(zk: ZooKeeper, path: str, watch: Watcher | None = None) -> list[str]:
+    """The names of a node's children. A missing node has none, and then the watch gets an event when it is created."""
+    while True:
+        try:
+            names: list[str] = await again(zk.get_children, path, watch=watch)
+            return names
+        except NoNodeError:
+            if watch is None or not await again(zk.exists, path, watch=watch):
+                return []
+
+
+async def data_of(zk: ZooKeeper, path: str, watch: Watcher | None = None) -> bytes:
+    """A node's data. A missing node has none, and then the watch gets an event when it is created."""
+    while True:
+        try:
+            return (await again(zk.get, path, watch=watch))[0] or b""
+        except NoNodeError:
+            if watch is None or not await again(zk.exists, path, watch=watch):
+                return b""
+
+
+class RealTime(Protocol):
+    """The surroundings of a client on a real connection."""
+
+    def time_limit(self, seconds: float) -> AbstractAsyncContextManager[object]:
+        """Cancels its block after this time, and raises TimeoutError."""
+
+
+def is_real(zk: ZooKeeper) -> bool:
+    """Whether the client talks to real servers, where it may meet clients of other libraries."""
+    return hasattr(zk.cnxn.host, "time_limit")
+
+
+async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any, T]) -> T:
+    """The result of `work`. Raises TimeoutError after this time, also if there is no connection then.
+
+    None is no limit. Nor is 0, because no answer could come in that time: the caller must then look once, and not wait.
+    """
+    if not seconds:
+        return await work
+    if not is_real(zk):
+        work.close()
+        raise RuntimeError("a simulated run has no time limits: leave out `timeout`, or write `timeout=0` to look once")
+    try:
+        async with cast(RealTime, zk.cnxn.host).time_limit(seconds):
+            return await work
+    except TimeoutError:
+        await zk.sleep(0)  # what the work has left is deleted in the background, before the caller's next request
+        raise
