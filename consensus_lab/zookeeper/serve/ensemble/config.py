@@ -69,7 +69,7 @@ def read_ensemble(given: Mapping[str, Property], data_dir: Path, *, extended: bo
     if extended and sid > MAX_EXTENDED_SERVER_ID:
         raise BadInput(
             f"{data_dir / 'myid'}: this server is {sid}, and with extendedTypesEnabled=true the highest number is "
-            f"{MAX_EXTENDED_SERVER_ID}: a session id begins with its server's number, and 255 there marks a time to live"
+            f"{MAX_EXTENDED_SERVER_ID}: a session id begins with that number, and 255 there marks a time to live"
         )
     where = lines[0][1].where
     init, sync = required(given, "initLimit", where), required(given, "syncLimit", where)

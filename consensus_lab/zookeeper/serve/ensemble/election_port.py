@@ -61,6 +61,7 @@ class ElectionPort:
         self._last: dict[int, bytes] = {}  # the last notification for each server
         self._calling: dict[int, asyncio.Task[None]] = {}
         self._unanswered: dict[int, float] = {}  # since when a member takes calls, and has sent no vote
+        self._told: dict[int, Sequence[Destination]] = {}  # addresses in a greeting, until they are called
         self._guests: dict[int, None] = {}  # the oldest first
         self._tasks: set[asyncio.Task[None]] = set()
         self._servers: list[Listener] = []
@@ -107,17 +108,17 @@ class ElectionPort:
 
     # -- calling -------------------------------------------------------------------------------------------------------
 
-    def call(self, sid: int, told: Sequence[Destination] = ()) -> None:
-        """Connect to a server, unless there is a connection or a call. `told` has the addresses in its greeting."""
+    def call(self, sid: int) -> None:
+        """Connect to a server, unless there is a connection or a call."""
         is_connected = sid in self._lines and self._lines[sid].is_open
         is_called = sid in self._calling and not self._calling[sid].done()
-        if not (is_connected or is_called or self._is_closed) and (told or sid in self._known.members):
-            self._calling[sid] = self._spawn(self._call(sid, told))
+        if not (is_connected or is_called or self._is_closed) and (sid in self._told or sid in self._known.members):
+            self._calling[sid] = self._spawn(self._call(sid))
 
-    async def _call(self, sid: int, told: Sequence[Destination]) -> None:
+    async def _call(self, sid: int) -> None:
         """Connect to a server. Keep the connection only if that server has the smaller number."""
         try:
-            line, place = await self._reach(sid, told)
+            line, place = await self._reach(sid)
         except Unreachable as error:
             self._unanswered.pop(sid, None)
             if sid not in self._lines:  # else it has called meanwhile
@@ -130,7 +131,7 @@ class ElectionPort:
         if sid not in self.heard:
             self._expect_vote(sid, place)
 
-    async def _reach(self, sid: int, told: Sequence[Destination]) -> tuple[Entrance, Destination]:
+    async def _reach(self, sid: int) -> tuple[Entrance, Destination]:
         """Call a server where the configuration has it, or else where it says that it is. Raises Unreachable.
 
         Apache's server calls only the latter. But a member may know itself by an address that others cannot reach.
@@ -138,12 +139,14 @@ class ElectionPort:
         own = tuple((place.host, place.election_port) for place in self._me.places)
         greeting = encode_greeting(Greeting(self._me.sid, own))
         listed = [(place.host, place.election_port) for place in self._known.places(sid)]
-        others = [place for place in told if place not in listed]
-        if not (listed and others):
-            return await self._links.call(listed or others, greeting)
+        if not listed:
+            return await self._links.call(self._told.pop(sid, ()), greeting)
         try:
             return await self._links.call(listed, greeting)
         except Unreachable as first:
+            others = [place for place in self._told.pop(sid, ()) if place not in listed]
+            if not others:
+                raise
             try:
                 return await self._links.call(others, greeting)
             except Unreachable as second:
@@ -185,7 +188,8 @@ class ElectionPort:
         told = [place for place in addresses if listening_host(place[0]) is not None][:MOST_ADDRESSES]
         if not told and sid not in self._known.members:
             raise PeerError(f"server {sid} is not in the configuration, and names no address to call back")
-        self.call(sid, told)
+        self._told[sid] = told
+        self.call(sid)
 
     def _make_room(self, guest: int) -> None:
         """Give a guest a place. If all are taken, forget the oldest guest that has not become a member."""
@@ -196,8 +200,8 @@ class ElectionPort:
             if oldest in self._calling:
                 self._calling.pop(oldest).cancel()
             del self._guests[oldest]
-            self._last.pop(oldest, None)
-            self._unanswered.pop(oldest, None)
+            for kept in self._last, self._unanswered, self._told:
+                kept.pop(oldest, None)
         self._guests[guest] = None
 
     # -- connections ---------------------------------------------------------------------------------------------------
@@ -217,6 +221,7 @@ class ElectionPort:
     def _use(self, sid: int, line: Entrance) -> None:
         """Make this the connection to a server, in place of an earlier one."""
         self._hang_up(sid)
+        self._told.pop(sid, None)
         self._lines[sid] = line
         if line.is_open:
             notice_loss(line.transport, keep_alive=self._links.keep_alive)

@@ -76,8 +76,9 @@ class Links:
 
     async def _welcome(self, admit: Callable[[Entrance], Awaitable[None]], called: socket.socket, address: str) -> None:
         is_plain = self._protection.both and await peek(called) != HANDSHAKE
-        _, entrance = await asyncio.get_running_loop().connect_accepted_socket(
-            partial(Entrance, address), for_the_loop(called), ssl=None if is_plain else self._accepting
+        entrance = Entrance(address)  # with TLS, uvloop would return a protocol of its own
+        await asyncio.get_running_loop().connect_accepted_socket(
+            lambda: entrance, for_the_loop(called), ssl=None if is_plain else self._accepting
         )
         try:
             if self._settings.quorum_verify_callers:

@@ -172,6 +172,8 @@ class Connection(asyncio.Protocol):
         self._early += data
         self._waits = not self._of_observer and not self._bus.leads()  # if refused, it would start another election
         beginning = self._early[:MOST_EARLY]
+        if len(beginning) >= 16 and (length := int.from_bytes(beginning[12:16], signed=True)) > MOST_EARLY:
+            raise PeerError(f"it announces a packet of {length} bytes; {MOST_EARLY} are allowed for the first one")
         if not self._waits and next(PacketReader(MOST_EARLY).feed(beginning), None) is not None:
             data, self._early = self._early, b""
             return data
