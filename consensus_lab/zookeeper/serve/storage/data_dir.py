@@ -9,7 +9,6 @@ Other modules read and write the contents of the files. (Apache: FileTxnSnapLog.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 from collections.abc import Callable, Iterator
@@ -115,6 +114,8 @@ def lock(folder: Path, warn: Callable[[str], None]) -> int | None:
     NFS locks only files that are open for writing (flock(2)), so if the folder itself cannot be locked, a file in it
     is. Raises DataDirError if another server holds the lock.
     """
+    import fcntl  # only here: the single server for tests locks nothing, and runs on Windows, too
+
     problem: OSError | None = None
     for path, flags in ((folder, os.O_RDONLY | os.O_DIRECTORY), (folder / LOCK, os.O_RDWR | os.O_CREAT)):
         descriptor = None
