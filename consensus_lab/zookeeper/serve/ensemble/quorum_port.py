@@ -292,7 +292,7 @@ class Connection(asyncio.Protocol):
             raise PeerError(f"it begins with {type(word).__name__}, and must say who it is first")
         if word.sid < 0 or address_of(word.sid) == self._bus.me:
             raise PeerError(f"it says that it is server {word.sid}")
-        if not 0 <= word.zxid.epoch < LAST_EPOCH:
+        if not -1 <= word.zxid.epoch < LAST_EPOCH:  # -1: it has lost its data
             raise PeerError(f"it says that it has accepted epoch {word.zxid.epoch}")
         if word.sid not in self._bus.known.members and len(self._bus.guests() - {address_of(word.sid)}) >= MOST_GUESTS:
             raise PeerError(f"it is not in the configuration, and {MOST_GUESTS} such servers are connected already")
