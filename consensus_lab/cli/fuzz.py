@@ -216,9 +216,10 @@ def refuse_unless_a_majority_suffices(cast: Cast) -> None:
     """Raises BadInput if a right protocol could fail only because a node that its claims need is kept down."""
     if cast.service is None and not (cast.eventually and all(claim.of_a_majority for claim in cast.eventually)):
         raise BadInput(
-            "--minority-down cannot judge this cast: it does not promise progress while nodes stay down; leave the "
-            "option out. A cast makes that promise with a service, or with @invariant(..., of_a_majority=True) on "
-            "each of its claims about the end"
+            "--minority-down cannot judge this cast:\n"
+            "it does not promise progress while nodes stay down.\n"
+            "Leave the option out. A cast makes that promise with a service, or with\n"
+            "@invariant(..., of_a_majority=True) on each of its claims about the end."
         )
 
 

@@ -92,7 +92,7 @@ def project(name: str) -> None:
 
     Exit code 0: success. 2: the name cannot be used, or the folder exists.
     """
-    module = names_of(name)[1]
+    module = names_of(name, "project")[1]
     folder, _ = create_numbered(name, "project", {})
     click.echo(f"{folder} is a project about a ticket dispenser. For a service of your own, edit in this order:\n")
     width = max(len(file.format(module)) for file in TO_EDIT)
@@ -104,7 +104,7 @@ def project(name: str) -> None:
 
 def create_numbered(name: str, kind: str, more: Mapping[str, str]) -> tuple[Path, list[str]]:
     """Write all templates of a kind, and `more`, into a folder with the next free number. Raises BadInput."""
-    title, module = names_of(name)
+    title, module = names_of(name, kind)
     number = 1 + max((int(path.name[:2]) for path in Path().glob("[0-9][0-9]_*")), default=0)
     folder = Path(f"{number:02}_{module}")
     own = {path.name.removesuffix(".txt"): f"{kind}/{path.name}" for path in sorted((TEMPLATES / kind).iterdir())}
@@ -130,11 +130,11 @@ def filled(template: str, words: Mapping[str, str]) -> str:
     return text
 
 
-def names_of(name: str) -> tuple[str, str]:
+def names_of(name: str, kind: str = "protocol") -> tuple[str, str]:
     """``My Raft`` as the name of a protocol, my-raft, and of a module, my_raft. Raises BadInput."""
     module = re.sub(r"[\s-]+", "_", name.strip()).lower()
     if not module.isidentifier() or not module.isascii():
-        raise BadInput(f"a protocol's name has letters, digits and '-', and begins with a letter; not {name!r}")
+        raise BadInput(f"a {kind}'s name has letters, digits and '-', and begins with a letter; not {name!r}")
     if keyword.iskeyword(module) or module in sys.stdlib_module_names:
         raise BadInput(f"{module!r} is a word or a module of Python: choose another name")
     title = module.replace("_", "-")
