@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
@@ -51,7 +51,8 @@ def command() -> None:
 @click.argument("config", metavar="[ZOO.CFG]", required=False, type=click.Path(dir_okay=False, path_type=Path))
 @own_rules
 @click.option("--trace", type=OutputFile(), help="Record what this server of an ensemble hears, for `zk merge`.")
-def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None) -> None:
+@click.option("--controlled", is_flag=True, hidden=True, help="Take the faults of `zk ensemble` on standard input.")
+def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None, controlled: bool) -> None:
     """Run a ZooKeeper server, in the foreground, until SIGTERM or Ctrl-C.
 
     ZOO.CFG is read as Apache ZooKeeper reads it. Without it: port 2181 on loopback, data under the user's state folder.
@@ -72,11 +73,27 @@ def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None) -> No
     if peers and chosen.ensemble is None:
         raise BadInput("--peer gives the rules of an ensemble, and this server is on its own: see `zk ensemble`")
     try:
-        peer = server_of(map(load_class, peers))
-        with rule_limit() if peers else nullcontext():  # a user's rule that loops for ever stops the server
-            run(chosen, peer, trace)
+        with _orders(controlled) as started:
+            peer = server_of(map(load_class, peers))
+            with rule_limit() if peers else nullcontext():  # a user's rule that loops for ever stops the server
+                run(chosen, peer, trace, started)
     except ServeError as error:
         fail(str(error))
+
+
+@contextmanager
+def _orders(controlled: bool) -> Iterator[Callable[[Any], None]]:
+    """What to do with a server that has started: let it take the orders of `zk ensemble`, or nothing."""
+    if not controlled:
+        yield lambda server: None
+        return
+    from consensus_lab.zookeeper.serve.faults.orders import Orders
+
+    orders = Orders()
+    try:
+        yield orders.act_on
+    finally:
+        orders.remove_leftovers()
 
 
 @command.command(
@@ -277,6 +294,7 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     help="Keep data and logs in this folder. Without it, they are deleted when the ensemble ends.",
 )
 @click.option("--trace", type=OutputFile(), help="At the end, write all that happened to this file, for `play`.")
+@click.option("--no-record", is_flag=True, help="Record nothing: writes are faster, but `play --attach` cannot follow.")
 @own_rules
 @click.option(
     "--log",
@@ -285,33 +303,51 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     "multi-paxos.",
 )
 def ensemble(
-    size: int, observers: int, port: int, data: Path | None, trace: Path | None, peers: tuple[str, ...], log: str | None
+    size: int,
+    observers: int,
+    port: int,
+    data: Path | None,
+    trace: Path | None,
+    no_record: bool,
+    peers: tuple[str, ...],
+    log: str | None,
 ) -> None:
-    """Run a whole ensemble on this machine, for class: one process for each server.
+    """Run a whole ensemble on this machine, for class or to try a program: one process for each server.
 
-    It prints the address for clients and the leader. Type `kill leader`, `pause 2`, `start 2`, `restart 3`, `stop 1`,
-    `status` or `quit`, each followed by Enter. With --log, `cut 1` and `heal 1` also cut a server off from the others,
-    and end that. Ctrl-C ends all servers in order.
+    It prints the address for clients and the leader. Type faults, each followed by Enter; `help` explains all of them.
+    The servers end with this command, even if it is killed. Ctrl-C or `quit` ends them in order.
+
+    \b
+    servers   kill leader, stop 1, start 1, restart 3, pause 2, resume 2
+    network   partition 1 | 2 3, cut 2, cut clients, heal
+    clients   sessions, expire SESSION, drop, lose set /counter
+    time      advance 60
     """
     import asyncio
 
+    from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
-    from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, play
+    from consensus_lab.zookeeper.serve.faults.ensemble import FaultyEnsemble
+    from consensus_lab.zookeeper.serve.local_ensemble import play
     from consensus_lab.zookeeper.serve.recordings.following import ensemble_folder
 
+    if no_record and trace is not None:
+        raise BadInput("--trace is made of what the servers record: leave out --no-record or --trace")
     server_of(map(load_class, peers))  # a class that cannot be used is told here, and not by every server
     options = [part for peer in peers for part in ("--peer", absolute(peer))]
-    kind = LocalEnsemble
+    kind = FaultyEnsemble
     if log is not None:
         given = {"--peer": peers, "--observers": observers, "--trace": trace, "--size 1": size == 1}
         kind, options = _on_log(log, [option for option, value in given.items() if value]), [absolute(log)]
     with ensemble_folder(data) as folder:
         started = kind(folder, size, observers, port, options, click.echo)
+        started.records, started.is_temporary = not no_record, data is None
         started.prepare()
         click.echo(f"connect to  {started.connect_string}\nlogs        {started.folder}/server*/log.txt")
-        click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shell_word(data)}'}")
-        click.echo(f"type        {', '.join(started.words)}\n")
+        if started.records:
+            click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shell_word(data)}'}")
+        click.echo("type        kill leader, partition 1, sessions, or help for all words\n")
         asyncio.run(play(started))
         if trace is not None:
             merge_into(trace, [server.recording for server in started.servers.values()])

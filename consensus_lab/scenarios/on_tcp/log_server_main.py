@@ -2,18 +2,16 @@
 
     python -m consensus_lab.scenarios.on_tcp.log_server_main ZOO.CFG FILE.py:CLASS --trace RECORDING
 
-Each line of its standard input sets its switches, as ``[is_cut, slowed]`` in JSON. It waits for the first line, and
-stops when the input is closed. Its last line of output says why it had to stop, if it did.
+With --warnings in place of --trace it records only those. It takes orders on its standard input (`faults/orders.py`),
+and stops when that is closed. Its last line of output says why it had to stop, if it did.
 """
 
 from __future__ import annotations
 
-import asyncio
-import json
-import os
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from typing import cast
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.bad_input import BadInput
@@ -24,10 +22,10 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.errors import ServeError
+from consensus_lab.zookeeper.serve.faults.orders import Orders
 from consensus_lab.zookeeper.serve.foreground import run_server
 from consensus_lab.zookeeper.serve.on_log.member import LogClass, LogMember
 
-STDIN = 0
 LOGS = {"multi-paxos": "consensus_lab.protocols.replicated_log.multi_paxos:MultiPaxos"}
 """The logs of the library, by the names that `--log` takes."""
 
@@ -58,43 +56,24 @@ def load_log(reference: str) -> LogClass:
     return log
 
 
-class Switches:
-    """Reads the standard input, and sets the switches of a server."""
-
-    def __init__(self, server: LogMember) -> None:
-        self._server = server
-        self._begun = b""
-
-    def read(self) -> None:
-        """Take what has come. At the end of the input the server stops."""
-        data = os.read(STDIN, 4096)
-        *lines, self._begun = (self._begun + data).split(b"\n")
-        for line in lines:
-            self._server.switch(*json.loads(line))
-        if not data:
-            asyncio.get_running_loop().remove_reader(STDIN)
-            self._server.ended.set()
-
-
 def main(arguments: Sequence[str]) -> int:
     """Run the server until it is stopped. Returns the exit code: 0 stopped, 1 broken."""
-    config, reference, _, recording = arguments
+    config, reference, option, recording = arguments
     choose()
+    orders = Orders()
 
     def make() -> LogMember:
-        server = LogMember(read_config(Path(config)), log, Path(recording))
-        switches = Switches(server)
-        asyncio.get_running_loop().add_reader(STDIN, switches.read)
-        switches.read()
-        return server
+        return LogMember(read_config(Path(config)), log, Path(recording), only_warnings=option == "--warnings")
 
     try:
         log = load_log(reference)
         with rule_limit():
-            run_server(make)
+            run_server(make, lambda server: orders.act_on(server, cast(LogMember, server)))
     except (BadInput, ServeError) as error:
         print(" ".join(str(error).splitlines()), file=sys.stderr)
         return 1
+    finally:
+        orders.remove_leftovers()
     return 0
 
 

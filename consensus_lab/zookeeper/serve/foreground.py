@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 STANDARD_ERROR = 2  # the highest of the standard file descriptors
 MOST_FILES = 1 << 20  # open at a time; with a far higher limit, a child that closes them one by one would take minutes
 
+Started = Callable[[Standalone], None]
+"""Is called when a server has started, before the event loop turns again."""
+
 
 async def serve(
     config: Config,
@@ -49,11 +52,14 @@ def _server(config: Config, peer: type[QuorumPeer] | None, recording: Path | Non
     return Member(config, recording=recording) if peer is None else Member(config, peer, recording)
 
 
-async def _serve(make: Callable[[], Standalone], until: Callable[[asyncio.Event], None]) -> None:
+async def _serve(
+    make: Callable[[], Standalone], until: Callable[[asyncio.Event], None], started: Started = lambda server: None
+) -> None:
     server = make()
     until(server.ended)
     try:
         await server.start()
+        started(server)
         gc.freeze()  # most of the loaded tree stays for ever: the collector need not scan it again
         await server.ended.wait()
     finally:
@@ -69,19 +75,24 @@ def on_signals(ended: asyncio.Event) -> None:
         loop.add_signal_handler(number, ended.set)
 
 
-def run(config: Config, peer: type[QuorumPeer] | None = None, recording: Path | None = None) -> None:
+def run(
+    config: Config,
+    peer: type[QuorumPeer] | None = None,
+    recording: Path | None = None,
+    started: Started = lambda server: None,
+) -> None:
     """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed."""
-    run_server(partial(_server, config, peer, recording))
+    run_server(partial(_server, config, peer, recording), started)
 
 
-def run_server(make: Callable[[], Standalone]) -> None:
+def run_server(make: Callable[[], Standalone], started: Started = lambda server: None) -> None:
     """The same for any kind of server. `make` is called in the event loop."""
     fill_standard_files()
     tune_interpreter()
     allow_many_files()
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     with asyncio.Runner(loop_factory=loop_factory()) as runner:
-        runner.run(_serve(make, on_signals))
+        runner.run(_serve(make, on_signals, started))
 
 
 def fill_standard_files() -> None:

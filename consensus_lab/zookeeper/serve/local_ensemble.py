@@ -1,11 +1,13 @@
 """An ensemble on one machine, for teaching: each server is a process, which the teacher can stop, kill or pause.
 
 This module only starts the processes, asks them who leads, and prints the changes. `WORDS` explains the commands.
+`faults/ensemble.py` adds those that need the help of the servers.
 """
 
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import random
 import selectors
@@ -35,7 +37,7 @@ SETTINGS = (
 WORDS = {
     "stop": "shut a server down cleanly",
     "kill": "end a server at once, like a power failure",
-    "pause": "freeze a server: its connections stay open, but it does not answer",
+    "pause": "freeze a server: its connections stay open, but are silent",
     "start": "start a server that is down, or continue one that is paused",
     "restart": "shut a server down cleanly, and start it again",
     "status": "show the role of every server",
@@ -73,13 +75,19 @@ class ServerProcess:
         """The command that runs the server."""
         return [sys.executable, "-m", "consensus_lab", "zk", "serve", str(self.folder / "zoo.cfg"), *self.options]
 
+    def record(self, *facts: object) -> None:
+        """Add what the server cannot write itself to its recording, if it has one."""
+        if self.recording.exists():
+            with self.recording.open("a") as recording:
+                recording.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n")
+
     def needless(self, word: str) -> str:
         """The state in which this command would do nothing, if the server is in it. Else the empty string."""
         if not self.runs:
-            return "down" if word in ("stop", "kill", "pause") else ""
+            return "down" if word in ("stop", "kill", "pause", "resume") else ""
         if self.paused:
             return "paused already" if word == "pause" else ""
-        return "running already" if word == "start" else ""
+        return {"start": "running already", "resume": "not paused"}.get(word, "")
 
     def start(self) -> None:
         """Start the server, or continue it if it is paused."""
@@ -103,9 +111,8 @@ class ServerProcess:
             self.process.kill()
             self.process.wait()
             self.paused = False
-            if ran and self.recording.exists():
-                with self.recording.open("a") as recording:  # the server could not write this itself
-                    recording.write(f'[{time.time_ns() // 1000},"killed"]\n')
+            if ran:
+                self.record("killed")
 
     async def stop(self) -> None:
         """Shut the server down cleanly; kill it if that takes too long."""
@@ -154,7 +161,10 @@ class LocalEnsemble:
     say: Callable[[str], None]
     servers: dict[int, ServerProcess] = field(default_factory=dict)
     told: str = ""
+    records: bool = True  # whether the servers write down what they hear
     words: ClassVar[dict[str, str]] = WORDS
+    preferred: ClassVar[Sequence[str]] = ()
+    """The words that get an abbreviation which fits other words, too."""
     settings: ClassVar[str] = SETTINGS
     kind: ClassVar[type[ServerProcess]] = ServerProcess
     foreign: ClassVar[tuple[str, str]] = "server*/data/journal", "with --log"
@@ -190,7 +200,8 @@ class LocalEnsemble:
             (home / "zoo.cfg").write_text("\n".join((self.settings, own, *members)) + "\n")
             self.servers[sid] = server = self.kind(sid, port, home, self.options)
             server.recording.unlink(missing_ok=True)
-            server.options = [*self.options, "--trace", str(server.recording)]
+            if self.records:
+                server.options = [*self.options, "--trace", str(server.recording)]
 
     @property
     def connect_string(self) -> str:
@@ -217,6 +228,8 @@ class LocalEnsemble:
             return True
         asked = words[0].lower()
         found = [word for word in self.words if word.startswith(asked)]
+        if len(preferred := [word for word in found if word in self.preferred]) == 1 and asked not in found:
+            found = preferred
         if asked not in found and len(found) != 1:
             self.say(f"{words[0]!r} is not a command; use one of {', '.join(found or self.words)}")
         elif (word := asked if asked in found else found[0]) == "quit":
@@ -224,13 +237,17 @@ class LocalEnsemble:
         elif word == "status":
             self.told = ""  # so that the status is printed again
         else:
-            await self._order(word, words[1:])
+            await self.execute(word, words[1:])
         return True
 
-    async def _order(self, word: str, numbers: Sequence[str]) -> None:
+    @property
+    def leader(self) -> int | None:
+        """The server that has last said that it leads."""
+        return next((sid for sid, server in self.servers.items() if server.doing == "leader"), None)
+
+    async def execute(self, word: str, rest: Sequence[str]) -> None:
         """Execute a command for single servers, which are given by number or as `leader`."""
-        leader = next((str(sid) for sid, server in self.servers.items() if server.doing == "leader"), "")
-        chosen = [leader if number == "leader" else number for number in numbers]
+        chosen = [str(self.leader) if number == "leader" else number for number in rest]
         if not chosen or any(not number.isdecimal() or int(number) not in self.servers for number in chosen):
             known = ", ".join(map(str, self.servers))
             self.say(f"{word} needs the number of a server ({known}) or the word leader, as in: {word} 1")
@@ -256,17 +273,17 @@ class LocalEnsemble:
                 await server.stop()
                 server.start()
 
-    def warnings(self) -> Iterable[str]:
-        """What the servers have warned of since the last call."""
-        return ()
+    async def news(self) -> list[str]:
+        """The lines to print about what has happened since the last call, besides changes of roles."""
+        return []
 
     async def _watch(self) -> None:
         """Print who leads whenever that has changed."""
         while True:
             for server in self.servers.values():
                 server.doing = await server.look()
-            for warning in self.warnings():
-                self.say(f"warning: {warning}")
+            for line in await self.news():
+                self.say(line)
             told = self.describe()
             if told != self.told:
                 self.told = told

@@ -38,7 +38,7 @@ class Child:
         self.switches = Switches()
         self._answers: SimpleQueue[bytes] = SimpleQueue()
         self._numbers = count(1)
-        self._asking, self._writing = threading.Lock(), threading.Lock()
+        self._asking, self._writing = threading.Lock(), threading.RLock()
 
     @property
     def runs(self) -> bool:
@@ -53,12 +53,11 @@ class Child:
         apart: dict[str, Any] = {"process_group": 0}
         if sys.platform == "win32":
             apart = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
-        with self.log.open("ab") as log:
-            pipe = subprocess.PIPE
+        with self._writing, self.log.open("ab") as log:  # no other thread's order may come before the switches
+            pipe, self._answers = subprocess.PIPE, SimpleQueue()
             self.process = subprocess.Popen(self.command, stdin=pipe, stdout=pipe, stderr=log, **apart)
-        self._answers = SimpleQueue()
-        threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()
-        self.tell("switch", *self.switches)
+            threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()
+            self.tell("switch", *self.switches)
 
     def tell(self, order: str, *arguments: Any) -> None:
         """Give an order, and do not wait. It is lost if the server is down."""
@@ -67,8 +66,9 @@ class Child:
     def ask(self, order: str, *arguments: Any) -> Any:
         """Give an order, and return its result. Raises Down."""
         with self._asking:
-            number, answers = next(self._numbers), self._answers
-            self._write(number, order, arguments)
+            with self._writing:
+                number, answers = next(self._numbers), self._answers
+                self._write(number, order, arguments)
             with suppress(Empty):
                 while self.runs and (line := answers.get(timeout=PATIENCE)):
                     answered, result = json.loads(line)

@@ -57,14 +57,16 @@ class ClientFaults:
         return count
 
     def note_dropped(self, session: int) -> None:
-        self._dropped[session] = time.monotonic()
-        self.returning()
+        """Note that a fault has closed the connection of this session, and forget the oldest such notes."""
+        self._dropped.pop(session, None)
+        self._dropped[session] = now = time.monotonic()
+        while self._dropped[oldest := next(iter(self._dropped))] < now - RETURN_WITHIN:
+            del self._dropped[oldest]
 
     def returning(self) -> list[int]:
         """The sessions whose clients were dropped a moment ago, and may be about to connect again."""
         since = time.monotonic() - RETURN_WITHIN
-        self._dropped = {session: when for session, when in self._dropped.items() if when > since}
-        return list(self._dropped)
+        return [session for session, when in self._dropped.items() if when > since]
 
     def takes_token(self, session: int, type: int, body: bytes) -> LostAnswer | None:
         """Return what to report if the answer to this request is to be lost."""

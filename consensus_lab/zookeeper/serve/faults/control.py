@@ -7,7 +7,6 @@ behalf of its parent. The waiting is all here: `Control` asks for the servers' s
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from itertools import count
@@ -56,7 +55,6 @@ class Control:
         self._hurried = hurried
         self._tokens = (folder / f"answer-to-lose-{number}" for number in count(1))
         self._lost: list[LostAnswer] = []
-        self._returning: dict[int, float] = {}  # by session: until when its client may be about to connect again
         self._lock = threading.RLock()
 
     # -- looking -------------------------------------------------------------------------------------------------------
@@ -148,7 +146,7 @@ class Control:
                 self.settle()
             alive = self._alive()
             self.switch(ahead=self.switches.ahead + ms)
-            expired = [id for ids in self._ask_all("age", ms, alive).values() for id in ids]
+            expired = [id for ids in self._ask_majority("age", ms, alive) for id in ids]
             deleted: dict[str, None] = {}
             while self._commit() and (due := self._sweep() - deleted.keys()):
                 deleted |= dict.fromkeys(sorted(due))
@@ -156,19 +154,18 @@ class Control:
 
     def _alive(self) -> list[int]:
         """The sessions whose clients are there. One that a fault has just dropped gets a moment to come back."""
-        late = time.monotonic() + RETURN_WITHIN
-        while True:
+        alive: set[int] = set()
+        for _ in looks(RETURN_WITHIN):
             ids = {each.id for each in self.sessions()} - set(self.switches.cut_off)
             told = self._ask_all("connections", paused=True).values()
             alive = {id for _, living, _ in told for id in living}
             returning = {id for _, _, dropped in told for id in dropped}
-            returning |= {id for id, until in self._returning.items() if until > time.monotonic()}
-            if self.switches.all_cut_off or not (returning & ids) - alive or time.monotonic() > late:
-                return sorted(alive)
-            time.sleep(LAST_LOOK)
+            if self.switches.all_cut_off or not (returning & ids) - alive:
+                break
+        return sorted(alive)
 
     def _sweep(self) -> set[str]:
-        return {path for paths in self._ask_all("sweep").values() for path in paths}
+        return {path for paths in self._ask_majority("sweep") for path in paths}
 
     def _commit(self) -> bool:
         """Wait until all that follow the leader have applied what it has begun. Returns whether there is a leader."""
@@ -199,10 +196,17 @@ class Control:
             self.switch()
         return sides
 
-    def heal(self) -> None:
-        """End the partition, and let the clients that were cut off connect again."""
+    def join(self) -> list[list[int]]:
+        """End the partition, and nothing else. Returns the sides, of which there are none now."""
         with self._changing():
             self.sides = []
+            self.switch()
+        return self.sides
+
+    def heal(self) -> None:
+        """End the partition, and let the clients that were cut off connect again."""
+        with self._lock:
+            self.join()
             self.switch(cut_off=(), all_cut_off=False)
 
     def start(self, server: object) -> None:
@@ -253,15 +257,14 @@ class Control:
         with self._lock:
             for token, _, _ in self.switches.losses:
                 Path(token).unlink(missing_ok=True)
-            self.switches, self.sides = Switches(), []
+            self.switches, self.sides = Switches(leftovers=self.switches.leftovers), []
             self.switch()
             for child in self.children.values():
                 child.resume()
             self.lost_answers()
             self._lost.clear()
-            self._returning.clear()
 
-    def switch(self, *, wait: bool = True, **changes: Any) -> None:
+    def switch(self, **changes: Any) -> None:
         """Change some switches, and tell each server how all of them stand."""
         with self._lock:
             self.switches = self.switches._replace(**changes)
@@ -269,8 +272,7 @@ class Control:
                 unreachable = [other for other in self.children if other not in self._side_of(sid)]
                 child.switches = self.switches._replace(unreachable=unreachable)
                 child.tell("switch", *child.switches)
-            if wait:
-                self._ask_all("state", paused=True)
+            self._ask_all("state", paused=True)
 
     @contextmanager
     def _changing(self) -> Iterator[None]:
@@ -283,7 +285,7 @@ class Control:
                 self._give_up_on_the_silent()
                 self.settle()
             still = {id for told in self._ask_all("connections", paused=True).values() for id in told[0]}
-            self._returning |= {id: time.monotonic() + RETURN_WITHIN for id in connected if id not in still}
+            self._ask_all("expect", [id for id in connected if id not in still])
 
     def _give_up_on_the_silent(self) -> None:
         """Let each server act as if it had waited in vain for those that are paused or on another side."""
@@ -340,11 +342,26 @@ class Control:
                     answers[sid] = child.ask(order, *told)
         return answers
 
+    def _ask_majority(self, order: str, *told: Any) -> Iterator[Any]:
+        """The answers of the side that can commit. A leader on another side would only believe that it acts."""
+        for sid in self._majority(self.states()):
+            with suppress(Down):
+                yield self.children[sid].ask(order, *told)
+
     def _wait(self, is_done: Callable[[], bool], otherwise: str) -> None:
-        late, pause = time.monotonic() + self.patience, FIRST_LOOK
-        while not is_done():
-            if time.monotonic() > late:
-                modes = "; ".join(f"server {sid}: {state.mode}" for sid, state in self.states().items())
-                raise TimeoutError(f"{otherwise} within {self.patience:g} s ({modes})")
-            time.sleep(pause)
-            pause = min(2 * pause, LAST_LOOK)
+        if not any(is_done() for _ in looks(self.patience)):
+            modes = "; ".join(f"server {sid}: {state.mode}" for sid, state in self.states().items())
+            raise TimeoutError(f"{otherwise} within {self.patience:g} s ({modes})")
+
+
+def looks(seconds: float) -> Iterator[None]:
+    """Yield at once, and then after ever longer pauses, until these add up to this time.
+
+    This runs inside a user's test, which may have frozen the clock or mocked `time.sleep`. So it uses neither.
+    """
+    pause, never = FIRST_LOOK, threading.Event()
+    yield
+    while seconds > 0:
+        never.wait(pause)
+        seconds, pause = seconds - pause, min(2 * pause, LAST_LOOK)
+        yield

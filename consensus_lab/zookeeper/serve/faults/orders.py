@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import shutil
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -37,7 +38,7 @@ class Links(Protocol):
 
     @property
     def leader(self) -> int | None: ...
-    def cut(self, unreachable: Sequence[int]) -> None: ...
+    def switch(self, switches: Switches) -> None: ...
     def give_up_on(self, silent: Sequence[int]) -> None: ...
 
 
@@ -87,6 +88,11 @@ class Orders:
             self._reader = threading.Thread(target=self._read, daemon=True)
             self._reader.start()
 
+    def remove_leftovers(self) -> None:
+        """Remove the parent's temporary folder if the parent can no longer do that. Call it after the server's end."""
+        if self.parent_is_gone and self.switches.leftovers:
+            shutil.rmtree(self.switches.leftovers, ignore_errors=True)
+
     # -- the pipes -----------------------------------------------------------------------------------------------------
 
     def _read(self) -> None:
@@ -132,7 +138,7 @@ class Orders:
         WallClock.ahead = switches.ahead
         self._clients.switch(switches)
         if self._links is not None:
-            self._links.cut(switches.unreachable)
+            self._links.switch(switches)
 
     def _pause(self) -> None:
         self._paused = True
@@ -167,6 +173,11 @@ class Orders:
         connected = [client for client in self._clients.open if client.is_connected]
         alive = [client.session for client in connected if client.is_alive]
         return [client.session for client in connected], alive, self._clients.returning()
+
+    def _expect(self, dropped: Sequence[int]) -> None:
+        """Count these sessions as just dropped: their own server may be gone, and cannot tell."""
+        for session in dropped:
+            self._clients.note_dropped(session)
 
     def _drop(self, session: int | None) -> int:
         return self._clients.drop(session)

@@ -14,6 +14,7 @@ from consensus_lab.net.host import Host
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.protocols.zab.messages import State
 from consensus_lab.zookeeper.serve.ensemble.member import Member
+from consensus_lab.zookeeper.serve.faults.reports import Switches
 
 
 class PartitionedBus:
@@ -46,13 +47,13 @@ class PartitionedBus:
         else:
             self._gaps.add(to)
 
-    def cut(self, unreachable: Iterable[int]) -> None:
-        """Lose all that goes to these servers from now on, and heal the links to all others.
+    def switch(self, switches: Switches) -> None:
+        """Lose all that goes to the unreachable servers from now on, and heal the links to all others.
 
         A connection may not go on after a gap, so it is closed. The last vote arrives late, as TCP would send it again:
         a server that has been alone for long repeats its vote only once a minute.
         """
-        before, self._unreachable = self._unreachable, set(map(address_of, unreachable))
+        before, self._unreachable = self._unreachable, set(map(address_of, switches.unreachable))
         for peer in sorted(before - self._unreachable):
             if peer in self._gaps and (connection := self._bus.connection_to(peer)) is not None:
                 connection.hang_up()

@@ -20,6 +20,7 @@ class Switches(NamedTuple):
     all_cut_off: bool = False  # no client can
     losses: Sequence[tuple[str, str | None, str | None]] = ()  # answers to lose: the token's file, path, operation
     slowed: float = 1.0  # the timers of a user's replicated log run this many times as long
+    leftovers: str = ""  # a folder that the server removes if it outlives its parent
 
 
 class State(NamedTuple):

@@ -22,7 +22,7 @@ from consensus_lab.sim import Choice, Fire, Submit, World, WorldStep
 from consensus_lab.sim.draft import Draft
 from consensus_lab.sim.faults import Crash, HealAll, Partition, Pause, Recover, Resume
 from consensus_lab.sim.moves import not_running
-from consensus_lab.zookeeper.serve.on_log.recording import BEGINS, Reader
+from consensus_lab.zookeeper.serve.on_log.recording import BEGINS, Reader, address_of
 from consensus_lab.zookeeper.serve.recordings.following import LAG, RECORDINGS, Following, lost
 from consensus_lab.zookeeper.serve.recordings.merging import MOST_STEPS
 from consensus_lab.zookeeper.serve.recordings.znodes import Znode, board_of
@@ -114,7 +114,6 @@ class FollowingLog:
         self.captions: dict[int, list[str]] = {}
         self.boards = {"tree": board}
         self._steps = self._zxid = 0
-        self._cut: set[Address] = set()
 
     def _forget_the_past(self) -> None:
         self._lines.sort(key=lambda line: line[0])
@@ -166,8 +165,8 @@ class FollowingLog:
                 self._zxid = zxid
                 runs = not_running(self._world, asked) is None
                 yield Submit(asked, write) if runs else Recorded(me, write)
-            case ("cut" | "healed",):
-                yield from self._links(me, is_cut=kind == "cut")
+            case "sides", sides:
+                yield from links(sides)
             case "warns", told:
                 self.captions.setdefault(self._steps, []).append(told)
             case ("paused" | "resumed",):
@@ -179,14 +178,12 @@ class FollowingLog:
             case _ if kind == BEGINS:
                 yield from (Crash(me), Recover(me))
 
-    def _links(self, me: Address, *, is_cut: bool) -> Iterator[Choice]:
-        if is_cut == (me in self._cut):
-            return
-        self._cut ^= {me}
-        rest = frozenset(self._world.machines) - self._cut
-        yield HealAll()
-        if self._cut:
-            yield Partition(tuple(filter(None, (*(frozenset({lonely}) for lonely in sorted(self._cut)), rest))))
+
+def links(sides: Sequence[Sequence[int]]) -> Iterator[Choice]:
+    """The steps to a partition with these sides, or to none."""
+    yield HealAll()
+    if sides:
+        yield Partition(tuple(frozenset(map(address_of, side)) for side in sides))
 
 
 def follow(folder: Path) -> Following | FollowingLog:

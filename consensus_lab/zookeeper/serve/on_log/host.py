@@ -20,32 +20,30 @@ class LogBus(TcpBus):
 
     def __init__(self, me: Address, network: TcpNetwork, report: Report, warn: Callable[[str], None]) -> None:
         super().__init__(me, network, report=report)
-        self.is_cut = False
+        self._unreachable: set[Address] = set()
         self._warn = warn
 
-    def cut(self, is_cut: bool) -> None:
-        """Cut all links to other servers, or heal them.
+    def cut(self, unreachable: Iterable[Address]) -> None:
+        """Cut the links to these servers, and heal all others.
 
         A cut is silent, like a pulled cable: nothing passes, and nobody is told. When it heals, the connections are
         closed and made again, because a FIFO link may not go on after a gap.
         """
-        if self.is_cut and not is_cut:
-            for peer in self.network.ports:
-                if peer != self.me:
-                    self._lose(self.links[peer])
-        self.is_cut = is_cut
+        before, self._unreachable = self._unreachable, set(unreachable)
+        for peer in sorted(before - self._unreachable):
+            self._lose(self.links[peer])
 
     def is_connected(self, peer: Address) -> bool:
         """Whether a message to this server would leave now."""
         return self.links[peer].connection is not None
 
     def received(self, peer: Address, messages: Iterable[Any]) -> None:
-        if not self.is_cut:
+        if peer not in self._unreachable:
             super().received(peer, messages)
 
     def send(self, sender: Address, to: Address, message: Any) -> None:
         """Put a message on its link. One that is too long is lost with its connection, as any message may be."""
-        if self.is_cut:
+        if to in self._unreachable:
             return
         try:
             super().send(sender, to, message)

@@ -16,7 +16,7 @@ import asyncio
 import logging
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +36,7 @@ from consensus_lab.zookeeper.on_log.server import LogServer
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError
+from consensus_lab.zookeeper.serve.faults.reports import Switches
 from consensus_lab.zookeeper.serve.on_log.host import LogBus, LogHost
 from consensus_lab.zookeeper.serve.on_log.recording import Recorder, address_of
 from consensus_lab.zookeeper.serve.service import now
@@ -82,7 +83,7 @@ class Roles:
 class LogMember(Standalone):
     """One server. `log` is the class of the replicated log, and `recording` the file for `play --attach`."""
 
-    def __init__(self, config: Config, log: LogClass, recording: Path) -> None:
+    def __init__(self, config: Config, log: LogClass, recording: Path, *, only_warnings: bool = False) -> None:
         super().__init__(config)
         assert config.ensemble is not None
         self.mode, self.server_id = "looking", config.ensemble.sid
@@ -90,10 +91,10 @@ class LogMember(Standalone):
         self._ports = {address_of(sid): member.places[0].quorum_port for sid, member in members}
         self._me = address_of(self.server_id)
         self._process = log(self._me, tuple(self._ports))
-        self._recorder = Recorder(recording, self._me, tuple(self._ports))
+        self._recorder = Recorder(recording, self._me, tuple(self._ports), only_warnings=only_warnings)
         self._delivered: list[Deliver] = []
         self._made = self._sent = 0.0  # when the last command was made, and when it was last submitted
-        self._is_cut, self._slowed = False, 1.0
+        self._slowed = 1.0
         self._host: LogHost | None = None
         self._roles = Roles()
 
@@ -123,7 +124,6 @@ class LogMember(Standalone):
         self._host = LogHost(self._process, self._bus, journal, self._hear)
         self._loop = asyncio.get_running_loop()
         self._recorder.begin()
-        self.switch(self._is_cut, self._slowed)
         self._running = asyncio.create_task(self._run(self._host))
         self._looking = self._loop.call_later(LOOK_EVERY, self._look)
         self._endings.push_async_callback(self._end_log)
@@ -146,14 +146,18 @@ class LogMember(Standalone):
         await asyncio.wait([self._running])
         self._recorder.end()
 
-    def switch(self, is_cut: bool, slowed: float) -> None:
-        """Cut this server's links or heal them, and let its timers run `slowed` times as long. Also before `start`."""
-        self._is_cut, self._slowed = is_cut, slowed
-        if self._host is not None:
-            if is_cut != self._bus.is_cut:
-                self._recorder.write("cut" if is_cut else "healed")
-            self._bus.cut(is_cut)
-            self._host.clock.slowed = slowed
+    # -- its links, for `faults` ---------------------------------------------------------------------------------------
+
+    leader = None  # a log tells only whether it leads itself
+
+    def switch(self, switches: Switches) -> None:
+        """Cut this server's links or heal them, and let its timers run `slowed` times as long."""
+        assert self._host is not None
+        self._bus.cut(map(address_of, switches.unreachable))
+        self._host.clock.slowed = self._slowed = switches.slowed
+
+    def give_up_on(self, silent: Sequence[int]) -> None:
+        """Do nothing: only the log's own rules know what to do about a silent server."""
 
     # -- to the log ----------------------------------------------------------------------------------------------------
 

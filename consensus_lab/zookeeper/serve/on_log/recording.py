@@ -6,7 +6,8 @@ JSON. A busy server writes at most twenty lines a second, and each says all that
     [1766249000000000, "on-log", "s1", ["s1", "s2", "s3"]]              it starts: its name, and those of all servers
     [1766249000100000, "is", "leader", 7]                               its role, and its last zxid
     [1766249000200000, "wrote", 7, 57, "s2", "deletes /a", [...], 0]    see `Recorder.show`
-    [1766249000300000, "cut"]                                           also: healed, paused, resumed, killed, down
+    [1766249000300000, "paused"]                                        also: resumed, killed, down
+    [1766249000350000, "sides", [[1], [2, 3]]]                          a partition; without sides, its end
     [1766249000400000, "warns", "s1 cannot send ..."]
 """
 
@@ -60,16 +61,18 @@ class Reader:
 
 
 class Recorder:
-    """Writes the recording of one server."""
+    """Writes the recording of one server, or with `only_warnings` nothing but these."""
 
-    def __init__(self, path: Path, me: Address, servers: Sequence[Address]) -> None:
+    def __init__(self, path: Path, me: Address, servers: Sequence[Address], *, only_warnings: bool = False) -> None:
+        self._only_warnings = only_warnings
         self._path, self._me, self._servers = path, me, servers
         self._shown = "looking", 0
         self._written: dict[str, None] = {}  # the paths that were written last, the latest at the end
         self._warned: set[str] = set()
 
     def write(self, *facts: Any) -> None:
-        append(self._path, *facts)
+        if not self._only_warnings:
+            append(self._path, *facts)
 
     def begin(self) -> None:
         self.write(BEGINS, self._me, self._servers)
@@ -82,7 +85,7 @@ class Recorder:
         is_new = told not in self._warned and len(self._warned) < MOST_WARNINGS
         if is_new:
             self._warned.add(told)
-            self.write("warns", told)
+            append(self._path, "warns", told)
         return is_new
 
     def show(self, role: str, core: LogServer) -> None:
@@ -91,6 +94,8 @@ class Recorder:
         Of the writes since then, the last one is told: its zxid, the index of its command, the server of its client,
         what it does, the znodes that were written last, and the number of all znodes.
         """
+        if self._only_warnings:
+            return
         tree = core.database.tree
         if core.recent:
             for record, index, origin in core.recent:  # noqa: B007 - those of the last one are told

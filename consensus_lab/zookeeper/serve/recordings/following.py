@@ -29,7 +29,10 @@ class Following:
     def __init__(self, folder: Path) -> None:
         paths = sorted(folder.glob(RECORDINGS))
         if not paths:
-            raise BadInput(f"{folder}: no ensemble runs here; `zk ensemble` prints the folder of its servers")
+            raise BadInput(
+                f"{folder}: no ensemble runs here, or it has --no-record; "
+                "`zk ensemble` prints the folder of its servers"
+            )
         recordings = read_recordings(paths)
         self._read = {path: (heard[0].node, 0) for path, heard in zip(paths, recordings.values(), strict=True)}
         self._running = set(recordings)
@@ -105,6 +108,7 @@ def newest_ensemble() -> Path:
     }
     if not found:
         raise BadInput(
-            "no ensemble runs on this machine: start one with `consensus-lab zk ensemble`, and wait for its leader"
+            "no ensemble runs on this machine: start one with `consensus-lab zk ensemble`, without --no-record, and "
+            "wait for its leader"
         )
     return found[max(found, key=lambda temporary: temporary.stat().st_mtime)]

@@ -131,6 +131,7 @@ class Merging:
         self._ways: dict[str, Callable[[Entry], bool]] = {
             "up": self.start,
             **dict.fromkeys(ENDS, self.stop),
+            "sides": self.split,
             "state": self.agree,
             "timer": self.fire,
             "vote": self.vote,
@@ -278,6 +279,13 @@ class Merging:
             lost = (at for at, record in enumerate(unwritten) if isinstance(record, Logged) and record.txn.zxid > last)
             kept = next(lost, kept)
         return self.take(Crash(entry.node, kept)) and self.say(f"{entry.node} ends")
+
+    def split(self, entry: Entry) -> bool:
+        """Tell of a partition or its end. It takes no step: what it loses is simply never heard."""
+        if any(queue and queue[0].at < entry.at for queue in self._queues.values()):
+            return False  # it concerns all servers, so it waits for the earlier events of all
+        sides = " | ".join(" ".join(f"n{sid}" for sid in side) for side in entry.facts[0])
+        return self.say(f"✂ The network is split: {sides}" if sides else "The network is whole again.")
 
     def agree(self, entry: Entry) -> bool:
         """Return whether the server has this state in the simulator, too."""

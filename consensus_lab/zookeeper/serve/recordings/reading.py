@@ -35,6 +35,11 @@ def are_numbers(count: int) -> Fits:
     return lambda fact: isinstance(fact, tuple) and len(fact) == count and all(map(is_number, fact))
 
 
+def are_sides(fact: Any) -> bool:
+    """Check the sides of a partition, each with the numbers of its servers. `zk ensemble` writes them."""
+    return isinstance(fact, tuple) and all(isinstance(side, tuple) and all(map(is_number, side)) for side in fact)
+
+
 def are_changes(fact: Any) -> bool:
     """Check what a write changes in the tree."""
     shape = (str, str, str, int)
@@ -45,6 +50,7 @@ SHAPES: dict[str, tuple[Fits, ...]] = {
     "up": (is_server, are_servers, are_servers, is_number, is_number, is_text),
     "down": (),
     "killed": (),
+    "sides": (are_sides,),
     "state": (is_text,),
     "timer": (is_text,),
     "vote": (is_server, is_text, are_numbers(4), is_number),

@@ -1,0 +1,98 @@
+"""Real servers that take orders, and kazoo's clients for them."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from kazoo.client import KazooClient
+
+from consensus_lab.zookeeper.serve.faults.child import Child
+from consensus_lab.zookeeper.serve.faults.control import Control, FaultError
+from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from tests.patience import PATIENCE
+
+SETTINGS = """
+tickTime=100
+initLimit=6000
+syncLimit=6000
+maxSessionTimeout=600000
+forceSync=no
+extendedTypesEnabled=true
+clientPortAddress=127.0.0.1
+admin.enableServer=false
+"""
+"""No timeout between servers is over while a test runs: what happens, a fault has done."""
+TIMEOUT = 300  # seconds, of a session
+AT_ONCE = {"max_tries": -1, "delay": 0.01, "backoff": 1, "max_jitter": 0}
+
+
+@contextmanager
+def controlled(folder: Path, size: int) -> Iterator[Control]:
+    ports, sids = iter(free_ports(3 * size, ())), range(1, size + 1)
+    members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in sids if size > 1]
+    children = {}
+    for sid in sids:
+        home = folder / str(sid)
+        home.mkdir()
+        (home / "myid").write_text(str(sid))
+        (home / "zoo.cfg").write_text("\n".join([SETTINGS, f"dataDir={home}", f"clientPort={next(ports)}", *members]))
+        command = [sys.executable, "-m", "consensus_lab", "zk", "serve", str(home / "zoo.cfg"), "--controlled"]
+        children[sid] = Child(command, home / "log.txt")
+    control = Control(children, folder)
+    try:
+        for child in children.values():
+            child.start()
+        control.settle()
+        yield control
+    finally:
+        for child in children.values():
+            child.kill()
+
+
+@contextmanager
+def cleared(control: Control) -> Iterator[Control]:
+    """Leave no fault and no session to the next test."""
+    yield control
+    control.clear()
+    control.settle()
+    for session in control.sessions():
+        with suppress(FaultError):  # its client's close was under way
+            control.expire_session(session.id)
+
+
+class Client(KazooClient):
+    """`heard` are the states that it has gone through since it was connected."""
+
+    def listen(self) -> None:
+        self.heard: list[str] = []
+        self._news = threading.Condition()
+        self.add_listener(self._hear)
+
+    def _hear(self, state: str) -> None:
+        with self._news:
+            self.heard.append(state)
+            self._news.notify_all()
+
+    def hears(self, *states: str) -> None:
+        """Wait for these states, which must be the first ones."""
+        with self._news:
+            self._news.wait_for(lambda: len(self.heard) >= len(states), PATIENCE)
+        assert self.heard[: len(states)] == [*states]
+
+
+@contextmanager
+def client(control: Control, *servers: int) -> Iterator[Client]:
+    """A client of these servers, or of all."""
+    hosts = [f"127.0.0.1:{state.port}" for sid, state in control.states().items() if sid in servers or not servers]
+    zk = Client(",".join(hosts), timeout=TIMEOUT, connection_retry=AT_ONCE)
+    try:
+        zk.start(PATIENCE)
+        zk.listen()
+        yield zk
+    finally:
+        zk.stop()
+        zk.close()

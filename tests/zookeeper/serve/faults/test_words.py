@@ -1,0 +1,95 @@
+"""What users give to a fault, in a call or as a typed word. No server is started."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError, milliseconds_of, session_of
+from consensus_lab.zookeeper.serve.faults.ensemble import FaultyEnsemble
+from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
+from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
+
+ID = 0x100007F3A2C0000
+
+
+@pytest.mark.parametrize("given", [ID, hex(ID), f"{ID:x}", str(ID), (ID, bytes(16))])
+def test_a_session_is_given_as_people_have_it(given: object) -> None:
+    assert session_of(given) == ID
+
+
+def test_the_id_of_a_server_with_a_high_number_is_negative() -> None:
+    assert session_of("0xff00000000000001") == session_of(-(1 << 56) + 1) == -(1 << 56) + 1
+
+
+@pytest.mark.parametrize("given", [None, "mine", True, 1.5, (1, 2)])
+def test_what_is_no_session_is_told_what_to_write(given: object) -> None:
+    with pytest.raises(FaultError, match="client_id"):
+        session_of(given)
+
+
+def test_time_moves_only_on() -> None:
+    assert [milliseconds_of(each) for each in (0.1, timedelta(minutes=1))] == [100, 60_000]
+    for wrong in (-1, float("nan"), float("inf"), "60"):
+        with pytest.raises(FaultError, match="a number of seconds"):
+            milliseconds_of(wrong)
+
+
+def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemble) -> list[str]:
+    said: list[str] = []
+    ensemble = kind(folder, 3, 0, first_of_free_ports(3), (), said.append)
+    ensemble.prepare()
+
+    async def type_all() -> None:
+        for line in lines:
+            await ensemble.obey(line.split())
+
+    asyncio.run(type_all())
+    return said
+
+
+@pytest.mark.parametrize(
+    ("line", "answer"),
+    [
+        ("p 1", "server 1 is down: nothing to pause"),
+        ("k 1", "server 1 is down: nothing to kill"),
+        ("r", "restart needs the number"),
+        ("res", "restart needs the number"),
+        ("resu 1", "server 1 is down: nothing to resume"),
+        ("h 1", "server 1 is not cut off"),
+        ("c 1", "the network is split: 1 | 2 3."),
+        ("par 2,3", "the network is split: 1 | 2 3."),
+        ("partition 1/2", "the network is split: 1 | 2 | 3."),
+        ("partition 1 2 3", "a partition needs two sides"),
+        ("partition 1 | 1", "server 1 is on two sides"),
+        ("partition 4", "4 is not the number of a server; there are 1, 2, 3"),
+        ("partition leader", "no server leads now"),
+        ("expire", "expire needs the id of a session"),
+        ("expire 0x12", "there is no session 0x12"),
+        ("drop /a", "/a is not an ephemeral node"),
+        ("lose write", "'write' is not an operation; use one of create, delete, set"),
+        ("lose /a ls", "the next get_children on /a will be carried out"),
+        ("advance soon", "advance needs a time"),
+        ("advance 2 h", "time has moved on by 7,200 s"),
+    ],
+)
+def test_each_line_gets_an_answer(tmp_path: Path, line: str, answer: str) -> None:
+    (said,) = answers(tmp_path, line)
+    assert said.startswith(answer)
+
+
+def test_a_healed_server_joins_those_that_were_not_cut_off(tmp_path: Path) -> None:
+    *_, one, both = answers(tmp_path, "cut 1", "cut 2", "heal 1", "heal")
+    assert "2 | 1 3." in one
+    assert both == "all servers reach each other again"
+
+
+def test_on_a_log_help_leaves_out_what_does_not_work_there(tmp_path: Path) -> None:
+    (everything,) = answers(tmp_path, "help")
+    fewer, refusal = answers(tmp_path, "help", "advance 1", kind=LogEnsemble)
+    assert {line.split()[0] for line in everything.splitlines() if line} >= set(FaultyEnsemble.words)
+    assert "advance" not in fewer
+    assert refusal.startswith("advance does not work with --log")
