@@ -3,7 +3,7 @@
 from consensus_lab.zookeeper.connect.client import Client, KazooClient, connect
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, NoServer
 from consensus_lab.zookeeper.connect.retry import ForceRetryError, KazooRetry, RetryFailedError
-from consensus_lab.zookeeper.connect.watches import ChildrenWatch, DataWatch
+from consensus_lab.zookeeper.connect.watches import ChildrenWatch, DataWatch, PatientChildrenWatch
 
 __all__ = [
     "ChildrenWatch",
@@ -14,6 +14,7 @@ __all__ = [
     "KazooClient",
     "KazooRetry",
     "NoServer",
+    "PatientChildrenWatch",
     "RetryFailedError",
     "connect",
 ]

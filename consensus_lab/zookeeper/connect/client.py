@@ -150,8 +150,12 @@ class Client(ZooKeeper, AsyncOnly):
 
     @property
     def chroot(self) -> str:
-        """The node that this client takes for the root, or an empty text."""
+        """The node that this client takes for the root, or an empty text. Change it only before the first watch."""
         return self.cnxn.chroot
+
+    @chroot.setter
+    def chroot(self, path: str | None) -> None:
+        self.cnxn.chroot = self.normal(path or ROOT).rstrip("/")
 
     def unchroot(self, path: str) -> str:
         """A path of the server as this client knows it."""

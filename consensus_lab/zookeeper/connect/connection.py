@@ -341,6 +341,9 @@ class Connection:
         cnxn, refusals = self.cnxn, self._refusals
         if self.was_served and self.loop.time() - refusals.since < cnxn.session.timeout / 1000:
             return
+        if self.was_served and self._options.context is not None and not refusals.logged and refusals.told():
+            refusals.logged = True  # a server may refuse a certificate by just hanging up
+            self._options.log.warning("no server has accepted the client for its session timeout%s", refusals.told())
         if refusals.all_refuse_tls(cnxn.hosts.servers):
             self._give_up(KeeperState.CLOSED, f"no server accepts the client{refusals.told()}")
         elif cnxn.last_zxid and isinstance(refusals.errors.get(server), ConnectionResetError | None):

@@ -69,6 +69,7 @@ class Refusals:
 
     def __init__(self, since: float) -> None:
         self.since = since
+        self.logged = False
         self.errors: dict[ServerAddress, Exception | None] = {}
 
     def all_refuse_tls(self, servers: Iterable[ServerAddress]) -> bool:

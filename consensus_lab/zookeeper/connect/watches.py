@@ -9,7 +9,10 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import time
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from consensus_lab.zookeeper.client import (
@@ -23,6 +26,7 @@ from consensus_lab.zookeeper.client import (
     ZookeeperError,
 )
 from consensus_lab.zookeeper.client.cnxn import ENDED
+from consensus_lab.zookeeper.connect.answer import Answer, begun
 from consensus_lab.zookeeper.connect.callbacks import outcome
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 
@@ -33,12 +37,13 @@ F = TypeVar("F", bound=Callable[..., Any])
 NOTHING = object()
 
 
-class LastingWatch:
+class LastingWatch(ABC):
     """What both watches share. One task at a time reads and calls the function, so its calls are in order."""
 
     outlives_session = True
+    _with_event = False  # whether the function also gets the event
 
-    def __init__(self, client: Client, path: str, func: Callable[..., Any] | None) -> None:
+    def __init__(self, client: Client, path: str, func: Callable[..., Any] | None = None) -> None:
         self.path = client.normal(path)
         self.stopped = False
         self._zk = client
@@ -132,24 +137,19 @@ class LastingWatch:
         if not self._settled.is_set():
             self._error = error
 
+    @abstractmethod
     def _accept(self, func: Callable[..., Any]) -> None:
         """Raise TypeError unless the function takes what it will get."""
-        raise NotImplementedError
 
+    @abstractmethod
     async def _read(self) -> tuple[object, tuple[Any, ...]]:
         """Read with a watch. Returns a value that differs after each change, and the function's arguments."""
-        raise NotImplementedError
-
-    _with_event = False
 
 
 class DataWatch(LastingWatch):
     """Calls `func(data, stat)` now and after each change of a node, until it returns False. Both are None while the
     node does not exist. A function with a third parameter also gets the event.
     """
-
-    def __init__(self, client: Client, path: str, func: Callable[..., Any] | None = None) -> None:
-        super().__init__(client, path, func)
 
     def _accept(self, func: Callable[..., Any]) -> None:
         self._with_event = _takes(func, 3)
@@ -197,6 +197,31 @@ class ChildrenWatch(LastingWatch):
             self.stop()
             return None, ()
         return stat.pzxid, (children,)
+
+
+class PatientChildrenWatch:
+    """Waits until a node's children have stayed the same for `time_boundary` seconds: `await watch.start()` returns
+    them, and something to await for their next change.
+    """
+
+    def __init__(self, client: Client, path: str, time_boundary: float = 30) -> None:
+        self.client, self.path, self.time_boundary = client, path, time_boundary
+
+    def start(self) -> Answer:
+        return begun(self._settle())
+
+    async def _settle(self) -> tuple[list[str], Answer]:
+        while True:
+            changed = Answer()
+            children = await self.client.retry(self.client.get_children, self.path, partial(_note_time, changed))
+            await asyncio.sleep(self.time_boundary)
+            if not changed.done():
+                return children, changed
+
+
+def _note_time(changed: Answer, event: WatchedEvent) -> None:
+    if not changed.done():
+        changed.set_result(time.monotonic())
 
 
 def _takes(func: Callable[..., Any], arguments: int) -> bool:
