@@ -117,18 +117,22 @@ class DataTree:
     ) -> None:
         """Add many nodes below one parent at once. The parent gets this cversion and zxid, as after single `add`s."""
         parent, number = self.nodes[parent_path], self.acls.use(acl, len(nodes))
+        digests, total, size = self.digests, self._digest, 0
         for path, node in nodes.items():
             node.acl = number
+            size += len(path) + len(node.data or b"")
+            if digests:
+                node.digest = digest = node_digest(path, node)
+                total += digest
             if node.ephemeral_owner:
                 self._owned(node.ephemeral_owner)[path] = None
+        self._digest = total & LONG_MASK
+        self.data_size += size
         self.nodes.update(nodes)
         self._raise_cversion(parent_path, parent, parent_cversion, zxid)
         if parent.children is None:
             parent.children = {}
         parent.children.update(dict.fromkeys(nodes))
-        self.data_size += sum(map(len, nodes)) + sum([len(node.data) for node in nodes.values() if node.data])
-        if self.digests:
-            self._undigested.update(nodes)
 
     def delete(self, path: str, zxid: int) -> None:
         """Delete a node. Raises KeeperError NONODE if it does not exist; its parent's pzxid is still set."""

@@ -35,7 +35,7 @@ def node_digest(path: str, node: Digestible) -> int:
     """The CRC32 of a node's path, data and persisted Stat. The root's path is ""."""
     if path.startswith(NOT_IN_DIGEST):
         return 0
-    return crc32(b"".join((path.encode() if path != "/" else b"", node.data or b"", digested_stat(node))))
+    return crc32(digested_stat(node), crc32(node.data or b"", crc32(path.encode()) if path != "/" else 0))
 
 
 def name_digest(path: str) -> int | None:

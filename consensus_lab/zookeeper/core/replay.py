@@ -30,6 +30,7 @@ BEHIND_DATA = {OpCode.set_data: 4 + _digest.size, OpCode.create: len(OPEN_LIST) 
 """Bytes after the data of a common transaction: a version, or the open ACL and two more fields; then the digest."""
 
 BEHIND_WRITTEN, BEHIND_CREATED = BEHIND_DATA.values()
+SET_DATA, CREATES = int(OpCode.set_data), frozenset(map(int, (OpCode.create, OpCode.create2)))  # quicker than the enum
 
 
 class Write(NamedTuple):
@@ -58,12 +59,12 @@ def read_write(record: bytes) -> Write | None:
     """Decode a common setData. Return None for one of another form."""
     _, cxid, zxid, time, type, length = _head(record)
     path_end = PATH + length
-    if type != OpCode.set_data:
+    if type != SET_DATA:
         return None
     end = path_end + 4 + _int(record, path_end)[0]
     if end < path_end + 4 or len(record) != end + BEHIND_WRITTEN:
         return None
-    path = str(record[PATH:path_end], "utf-8", "replace")
+    path = record[PATH:path_end].decode("utf-8", "replace")
     return _new(Write, (cxid, zxid, time, path, record[path_end + 4 : end], _int(record, end)[0]))
 
 
@@ -71,12 +72,12 @@ def read_create(record: bytes) -> Create | None:
     """Decode a common create. Return None for one of another form."""
     client, cxid, zxid, time, type, length = _head(record)
     path_end = PATH + length
-    if type not in (OpCode.create, OpCode.create2):
+    if type not in CREATES:
         return None
     end = path_end + 4 + _int(record, path_end)[0]
     if end < path_end + 4 or len(record) != end + BEHIND_CREATED or not record.startswith(OPEN_LIST, end):
         return None
-    path = str(record[PATH:path_end], "utf-8", "replace")
+    path = record[PATH:path_end].decode("utf-8", "replace")
     ephemeral, cversion = _ephemeral_and_cversion(record, end + len(OPEN_LIST))
     node = DataNode(record[path_end + 4 : end], OPEN_ID, zxid, time, client if ephemeral else 0)
     return _new(Create, (cxid, zxid, path[: path.rfind("/")], path, node, cversion))
@@ -113,13 +114,14 @@ class Replay:
 
     def _create(self, record: bytes) -> bool:
         create = read_create(record)
-        if create is None or create.zxid < self._digest_from:
+        if create is None:
             return False
-        if create.parent_path != self._parent_path:
+        _, zxid, parent_path, path, _, _ = create
+        nodes = self._tree.nodes
+        if parent_path != self._parent_path:
             self.settle()
-            self._parent_path = create.parent_path if create.parent_path in self._tree.nodes else None
-        path = create.path
-        if self._parent_path is None or path in self._tree.nodes or path in self._creates:
+            self._parent_path = parent_path if parent_path in nodes else None
+        if self._parent_path is None or zxid < self._digest_from or path in nodes or path in self._creates:
             return False
         self._creates[path] = create
         return True

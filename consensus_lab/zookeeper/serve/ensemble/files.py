@@ -194,7 +194,9 @@ def last_logged(folder: DataDir, before: int, most: int, after: int = 0) -> tupl
     with which a leader begins its epoch, if the leader has restarted just before. That only costs a learner more time.
     """
     found, size = deque[Entry](), 0
-    for entry in logged_between(folder, after or max(0, before - most - 1), after, before):
+    since = after or max(0, before - most - 1)
+    skipped = since if after or since >> 32 == before >> 32 else 0  # where an earlier epoch ends is not known
+    for entry in logged_between(folder, since, skipped, before):
         if entry is None:
             found, size = deque(), 0
             continue

@@ -7,9 +7,11 @@ holds for a transaction of which only the snapshot contains a part. (Apache: Fil
 
 from __future__ import annotations
 
+import gc
 import struct
 import time
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,7 +27,7 @@ from consensus_lab.zookeeper.serve.storage.txn_log_file import entries_of
 from consensus_lab.zookeeper.wire.jute import JuteError
 
 EPOCH = 32  # a zxid's upper bits are the epoch: each new leader starts one, and counts its zxids from the start
-EACH_DIGEST = 50_000  # transactions at the beginning of a replay whose digests are all compared
+EACH_DIGEST = 10_000  # transactions at the beginning of a replay whose digests are all compared
 DIGEST_EVERY = 1000  # transactions between two comparisons after that
 
 
@@ -48,6 +50,19 @@ class Recovered:
     times: Times
 
 
+@contextmanager
+def without_collector() -> Iterator[None]:
+    """Pause the garbage collector. A tree has no cycles, and searching its new nodes takes a sixth of a start."""
+    was_on = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_on:
+            gc.enable()
+
+
+@without_collector()
 def recover(
     folder: DataDir,
     tree: DataTree,
@@ -150,12 +165,13 @@ def transactions(folder: DataDir, after: int) -> Iterator[tuple[NamedFile, Entry
     logs = folder.logs_after(after)
     for log in logs:
         for found in read_log(log, is_last=log is logs[-1]):
-            if found.zxid <= last:
+            zxid = found.zxid
+            if zxid <= last:
                 continue
-            if last and found.zxid != last + 1 and found.zxid >> EPOCH == last >> EPOCH:
-                lost = f"{last + 1:#x} to {found.zxid - 1:#x}"
+            if zxid != last + 1 and last and zxid >> EPOCH == last >> EPOCH:
+                lost = f"{last + 1:#x} to {zxid - 1:#x}"
                 raise DamagedError(f"{log.path}: the transactions {lost} are missing before it")
-            last = found.zxid
+            last = zxid
             yield log, found
 
 
