@@ -89,17 +89,36 @@ def test_a_server_without_the_right_password_stays_out(tmp_path: Path) -> None:
         refused(servers, 1, sasl(tmp_path, "guess"), "wrong password for 'member'")
 
 
-def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path) -> None:
+def go_through(servers: Ensemble, rounds: list[str]) -> None:
+    """Restart one server after the other with the settings of each round. All must serve after every restart."""
+    before = servers.more
+    for settings in rounds:
+        for sid in servers.clients:
+            config = servers.folder / str(sid) / "zoo.cfg"
+            config.write_text(config.read_text().replace(before, settings))
+            servers.restart(sid)
+            servers.settle()
+        before = settings
+    assert_works(servers)
+
+
+MIXED = [pytest.param(kinds, marks=pytest.mark.soak) for kinds in ("aoo", "ooa")]
+
+
+@pytest.mark.parametrize("kinds", ["ooo", *MIXED])
+def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """As Apache's guide says: first take both, then call with TLS, then take only TLS."""
+    need(kinds)
     with_tls = tls(tmp_path / "stores")
-    steps = [with_tls.replace("sslQuorum=true", "portUnification=true"), f"{with_tls}\nportUnification=true", with_tls]
-    with ensemble(tmp_path, "ooo", "# plain") as servers:
-        before = servers.more
-        for step in steps:
-            for sid in servers.clients:
-                config = servers.folder / str(sid) / "zoo.cfg"
-                config.write_text(config.read_text().replace(before, step))
-                servers.restart(sid)
-                servers.settle()
-            before = step
-        assert_works(servers)
+    rounds = [with_tls.replace("sslQuorum=true", "portUnification=true"), f"{with_tls}\nportUnification=true", with_tls]
+    with ensemble(tmp_path, kinds, "# plain") as servers:
+        go_through(servers, rounds)
+
+
+@pytest.mark.parametrize("kinds", [pytest.param("ooo", marks=pytest.mark.soak), *MIXED])
+def test_an_ensemble_goes_over_to_sasl_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
+    """First check the passwords that are offered, then offer one, then demand one."""
+    need(kinds)
+    *switches, login = sasl(tmp_path).splitlines()
+    with ensemble(tmp_path, kinds, "# plain", f"-D{login}", FIPS_OFF) as servers:
+        go_through(servers, ["\n".join([*switches[:count], login]) for count in (1, 2, 3)])

@@ -316,16 +316,16 @@ class QuorumBus:
         """Try all addresses of a leader at once, and repeat that until one accepts or the attempts are used up."""
         for _ in range(REFUSALS):
             places = self.masters.places_of(sid_of(leader))
-            subject, whom = (self, self.masters.chosen), self.masters.describe(sid_of(leader))
+            whom = self.masters.describe(sid_of(leader))
             try:
                 entrance, _ = await self._links.call(places)
                 entrance.hand_over(Connection(self, leader, number))
             except Unreachable as error:
-                self._links.complaints.complain(subject, f"quorum: cannot reach {whom} at {error}")
+                self._links.complaints.complain(self, f"quorum: cannot reach {whom} at {error}")
             except EOFError:
-                self._links.complaints.complain(subject, f"quorum: {whom} hangs up at once; see its log")
+                self._links.complaints.complain(self, f"quorum: {whom} hangs up at once; see its log")
             else:
-                self._links.complaints.settle(subject, f"quorum: {whom} is reached again")
+                self._links.complaints.settle(self, f"quorum: {whom} is reached")
                 return
             await asyncio.sleep(CALL_AGAIN)
         self.deliver(leader, Refused(number))

@@ -79,6 +79,8 @@ OLD = {"subject": ((("organizationName", "Lab"),), (("commonName", "zk1.lab.exam
         (OLD, "zk1.lab.example", True),
         (OLD, "10.0.0.1", False),
         (NAMED | OLD, "zk1.other.example", False),
+        ({"subject": ((("commonName", "10.0.0.1"),),)}, "10.0.0.1", True),
+        ({"subjectAltName": (("IP Address", "<invalid>"), ("IP Address", "0:0:0:0:0:0:0:1"))}, "::1", True),
     ],
 )
 def test_a_certificate_names_its_host(certificate: dict, host: str, belongs: bool) -> None:

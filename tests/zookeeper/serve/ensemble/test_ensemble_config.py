@@ -160,3 +160,19 @@ def test_what_does_not_fit_is_told_in_a_sentence(tmp_path: Path, lines, myid, se
     with pytest.raises(BadInput) as told:
         config_of(tmp_path, *lines, myid=myid)
     assert sentence in str(told.value)
+
+
+@pytest.mark.parametrize("sid", [255, 300])
+def test_with_extended_types_the_highest_number_is_254(tmp_path: Path, sid: int) -> None:
+    """The ephemeral nodes of server 255 would look like nodes with a time to live, and outlive their sessions."""
+    lines = *LIMITS, *THREE, f"server.{sid}=d:2888:3888", "server.254=e:2888:3888"
+    assert not ensemble_of(tmp_path, *lines, myid=str(sid)).remarks
+    with pytest.raises(BadInput, match=f"myid: this server is {sid}, and with extendedTypesEnabled=true the highest"):
+        config_of(tmp_path, *lines, "extendedTypesEnabled=true", myid=str(sid))
+    (remark,) = ensemble_of(tmp_path, *lines, "extendedTypesEnabled=true", myid="254").remarks
+    assert f"server {sid} cannot start" in remark
+
+
+def test_numbers_that_share_their_session_ids_get_a_remark(tmp_path: Path) -> None:
+    (remark,) = ensemble_of(tmp_path, *LIMITS, *THREE, "server.257=d:2888:3888").remarks
+    assert "the servers 1 and 257 may give out the same session ids" in remark
