@@ -11,9 +11,9 @@ import pytest
 
 from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from tests.course.printed_examples import says
-from tests.ensemble.clients import client
+from tests.ensemble.clients import client, need
 from tests.ensemble.rounds import tree_of
-from tests.ensemble.servers import LINES, OURS, Ensemble, ensemble
+from tests.ensemble.servers import APACHE, LINES, OURS, Ensemble, ensemble
 from tests.patience import PATIENCE, until
 
 pytestmark = pytest.mark.long
@@ -21,32 +21,56 @@ pytestmark = pytest.mark.long
 SUPER_USER = "DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4="  # the password is "secret"
 
 
-def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path) -> None:
-    """With `db.autocreate=false`, which adds a step to those without it."""
-    with ensemble(tmp_path, "ooo") as servers:
+def lose_disk(servers: Ensemble, sid: int) -> None:
+    """Stop a member, and give it an empty data folder and db.autocreate=false."""
+    servers.end(sid)
+    data = servers.folder / str(sid) / "data"
+    shutil.rmtree(data)
+    data.mkdir()
+    (data / "myid").write_text(f"{sid}\n")
+    with (data.parent / "zoo.cfg").open("a") as config:
+        config.write("db.autocreate=false\n")
+
+
+@pytest.mark.parametrize("kinds", ["ooo", *(pytest.param(each, marks=pytest.mark.soak) for each in ("aoo", "oaa"))])
+def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path, kinds: str) -> None:
+    """Also Apache's under our leader, and ours under Apache's. Afterwards it counts for the quorum."""
+    if APACHE in kinds:
+        need(APACHE)
+    with ensemble(tmp_path, kinds) as servers:
         with client(servers.hosts) as zk:
             zk.create("/before", b"1")
-        servers.end(1)
+        lose_disk(servers, 1)
         until(lambda: {servers.mode(2), servers.mode(3)} == {"leader", "follower"})
-        data = tmp_path / "1" / "data"
-        shutil.rmtree(data)
         with client(servers.clients[2]) as zk:
             zk.create("/meanwhile", b"2")
-        (data / "version-2").mkdir(parents=True)
-        (data / "myid").write_text("1\n")
-        with (tmp_path / "1" / "zoo.cfg").open("a") as config:
-            config.write("db.autocreate=false\n")
         servers.start(1)
-        assert servers.running[1].wait(PATIENCE) == 1
-        refusal = "there is no data, and db.autocreate is false"
-        assert refusal in servers.end_of_log(1)
-        assert says("ensemble", refusal)
-
-        (data / "initialize").touch()
-        servers.start(1)
-        assert servers.settle()[1] == "follower"
-        assert not (data / "initialize").exists()
+        modes = servers.settle()
+        assert modes[1] == "follower"
         assert set(tree_of(servers.clients[1])) == {"/before", "/meanwhile"}
+        if kinds[0] == OURS:
+            warning = "db.autocreate is false: this server does not vote"
+            assert warning in (tmp_path / "1" / "log").read_text()
+            assert says("ensemble", warning)
+        servers.end(2 if modes[2] == "follower" else 3)
+        with client(servers.clients[1]) as zk:
+            zk.create("/with-its-vote")
+
+
+@pytest.mark.soak
+def test_a_member_whose_epoch_is_ahead_waits_and_joins_when_the_leader_restarts(tmp_path: Path) -> None:
+    with ensemble(tmp_path, "ooo") as servers:
+        servers.end(1)
+        until(lambda: {servers.mode(2), servers.mode(3)} == {"leader", "follower"})
+        (tmp_path / "1" / "data" / "version-2" / "acceptedEpoch").write_text("70")
+        servers.start(1)
+        words = "the leader's epoch is over", "restart the leader"
+        until(lambda: all(each in servers.end_of_log(1) for each in words))
+        assert says("ensemble", *words)
+        leader = 2 if servers.mode(2) == "leader" else 3
+        servers.end(leader)
+        until(lambda: servers.mode(1))
+        assert (tmp_path / "1" / "log").read_text().count(words[0]) == 1
 
 
 def start(servers: Ensemble, sid: int, *lines: str) -> None:
