@@ -9,10 +9,11 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.protocols.zab.messages import ZERO, Snapshot, Txn, ZabState, Zxid
+from consensus_lab.protocols.zab.messages import SNAP, ZERO, Snapshot, Txn, Zxid
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
+from consensus_lab.zookeeper.quorum.handshake import STEP_OF
 from consensus_lab.zookeeper.quorum.notifications import long_of
 from consensus_lab.zookeeper.quorum.replica import Replica, ServerHistory
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, oldest_state
@@ -159,8 +160,6 @@ class LiveHistory(ServerHistory):
 
     def serve(self, *, leading: bool, observing: bool) -> None:
         """Start to serve clients in this server's new role, after all waiting transactions are applied."""
-        if self._discarding is not None:
-            raise DamagedError("the leader has begun to send its tree, and has not named its epoch after that")
         begin = partial(super().serve, leading=leading, observing=observing)
         if len(self.unapplied) > AT_ONCE:
             self.application._member.host.hold_through(self._settle_in_parts(), begin)
@@ -181,12 +180,18 @@ class LiveHistory(ServerHistory):
         """Free a large tree, because the leader has begun to send its own: two would take twice the memory.
 
         If the leader is lost before its tree is installed, `fast_forward` loads the old one from the disk, as Apache's
-        server does. So the tree stays unless the disk has all of it.
+        server does. So the tree is freed only when the disk has all of it, and only if the leader's SNAP is in turn.
         """
         member, tree = self.application._member, self.application.database.tree
-        is_large = len(tree.nodes) > SPARE_NODES or tree.data_size > SPARE_BYTES
-        if is_large and member.process.zab_state is ZabState.SYNCHRONIZATION and member.host.is_idle:
-            self.unapplied, self._discarding = [], asyncio.create_task(discard(tree))
+        connection = member.process.connection
+
+        def free() -> None:
+            awaits_tree = (member.process.connection, member.process.handshake_step) == (connection, STEP_OF[SNAP])
+            if awaits_tree and member.host.is_idle:
+                self.unapplied, self._discarding = [], asyncio.create_task(discard(tree))
+
+        if len(tree.nodes) > SPARE_NODES or tree.data_size > SPARE_BYTES:
+            member.host.when_written(free)
 
     def install(self, snapshot: Snapshot) -> None:
         super().install(snapshot)
