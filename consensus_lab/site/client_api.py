@@ -13,26 +13,35 @@ from consensus_lab.site.errors import BuildFailed
 from consensus_lab.zookeeper.client import errors
 
 CLIENT = "client.ZooKeeper"
+ON_SOCKETS = "connect.Client"
 GROUPS: Mapping[str, Mapping[str, str]] = {
+    "connect": {ON_SOCKETS: "start stop hosts set_hosts chroot unchroot normal command server_version"},
     "nodes": {CLIENT: "create create_node ensure_path exists get get_children set delete sync"},
     "counts": {CLIENT: "get_ephemerals get_all_children_number"},
     "transactions": {CLIENT: "transaction", "client.Transaction": "create delete set_data check commit"},
     "watches": {CLIENT: "add_watch remove_all_watches first"},
+    "lasting-watches": {"connect": "DataWatch DataWatch.stop ChildrenWatch PatientChildrenWatch"},
     "session": {
-        CLIENT: "state client_state connected client_id add_listener state_change restart close",
-        "client": "again",
+        CLIENT: "state client_state connected client_id add_listener remove_listener state_change restart close",
+        ON_SOCKETS: "last_zxid",
     },
-    "administration": {CLIENT: "add_auth who_am_i get_acls set_acls reconfig"},
+    "retries": {ON_SOCKETS: "retry", "connect": "KazooRetry", "client": "again"},
+    "administration": {
+        CLIENT: "add_auth who_am_i get_acls set_acls reconfig",
+        ON_SOCKETS: "auth_data",
+        "client": "make_acl make_digest_acl make_digest_acl_credential",
+    },
     "own-recipes": {
         CLIENT: "me new_name sleep in_background requests_sent events_heard",
         "client": "enter leave write",
         "recipes.exactly_once": "create_numbered number create_once delete_once commit_once",
     },
-    "locks": {"recipes.locks": "Lock WriteLock ReadLock"},
+    "locks": {"recipes.locks": "Lock Lock.acquire Lock.release Lock.contenders WriteLock ReadLock"},
     "election": {"recipes.election": "Election Election.run"},
     "queues": {
-        "recipes.queues": "Queue Queue.put Queue.get LockingQueue LockingQueue.put LockingQueue.work LockingQueue.get "
-        "LockingQueue.consume LockingQueue.release"
+        "recipes.queues": "Queue Queue.put Queue.get Queue.poll Queue.size LockingQueue LockingQueue.put "
+        "LockingQueue.put_all LockingQueue.work LockingQueue.get LockingQueue.holds_lock LockingQueue.consume "
+        "LockingQueue.release LockingQueue.size"
     },
     "barriers": {
         "recipes.barriers": "Barrier Barrier.create Barrier.remove Barrier.wait DoubleBarrier DoubleBarrier.enter "
@@ -52,7 +61,7 @@ GROUPS: Mapping[str, Mapping[str, str]] = {
 }
 """The names of each part of the page, by the module or class that has them, below `consensus_lab.zookeeper`."""
 
-PREFIXES = {CLIENT: "zk.", "client.Transaction": "Transaction."}
+PREFIXES = {CLIENT: "zk.", ON_SOCKETS: "zk.", "client.Transaction": "Transaction."}
 ONLY_AN_EXAMPLE = re.compile(r"``[^`]+``\.")
 
 
@@ -69,7 +78,7 @@ def api_reference(group: str) -> str:
 def entries(group: str) -> Iterator[tuple[str, Any]]:
     """Each name as the page writes it, with its function, class or property."""
     for place, names in GROUPS[group].items():
-        module = import_module(f"consensus_lab.zookeeper.{'client' if place in PREFIXES else place}")
+        module = import_module(f"consensus_lab.zookeeper.{place.partition('.')[0] if place in PREFIXES else place}")
         owner = getattr(module, place.rpartition(".")[2]) if place in PREFIXES else module
         for name in names.split():
             value = owner

@@ -11,8 +11,8 @@ from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.pages import expand
 from consensus_lab.zookeeper.client import Transaction, ZooKeeper
 from consensus_lab.zookeeper.client.errors import EXCEPTIONS
-from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.connect.connection import Connection
+from consensus_lab.zookeeper.connect import Client, connect
+from consensus_lab.zookeeper.connect.options import Options
 from tests.course.printed_examples import both, check_examples
 
 PAGE = "client-api"
@@ -24,19 +24,21 @@ def test_every_public_call_and_every_error_is_on_the_page():
     listed = {name.removeprefix("await ") for group in GROUPS for name, _ in entries(group)}
     for prefix, kind in ("zk", ZooKeeper), ("Transaction", Transaction):
         assert {f"{prefix}.{name}" for name in dir(kind) if not name.startswith("_")} <= listed
+    added = {name for name in vars(Client) if not name.startswith("_") and f"zk.{name}" not in listed}
+    assert [name for name in added if not name.endswith("_async") and not re.search(rf"[`.]{name}\b", ENGLISH)] == []
     whole = expand(ENGLISH, PAGE)
     assert all(f"| `{kind.__name__}` | {int(code)} |" in whole for code, kind in EXCEPTIONS.items())
     assert "`await zk.set(path, value, version=-1)`\n:   Write a node's data" in whole
 
 
 def test_a_group_that_there_is_not_fails_the_build():
-    with pytest.raises(BuildFailed, match=r"page.md, line 1: .* one of errors, nodes, .*; not 'knots'"):
+    with pytest.raises(BuildFailed, match=r"page.md, line 1: .* one of errors, connect, .*; not 'knots'"):
         expand("<!-- api: knots -->\n", "page.md")
 
 
 def test_the_table_of_connect_has_its_arguments_and_defaults():
-    given = [*inspect.signature(connect).parameters.values(), *inspect.signature(Connection).parameters.values()]
-    defaults = {each.name: each.default for each in given if each.default is not each.empty}
+    given = [*inspect.signature(connect).parameters.values(), *inspect.signature(Options).parameters.values()]
+    defaults = {each.name: each.default for each in given if each.default is not each.empty and each.name != "hosts"}
     for text in both(PAGE):
         rows = re.findall(r"^\| `([a-z_]+)` \| `([^`]+)` \|", text, re.MULTILINE)
         assert {name: ast.literal_eval(value) for name, value in rows} == defaults

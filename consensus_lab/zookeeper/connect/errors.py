@@ -12,10 +12,11 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.zookeeper.client.errors import EXCEPTIONS, BadArgumentsError, ConnectionClosedError
+from consensus_lab.zookeeper.recipes.locks import LockTimeout
 
 
 def _adopt_kazoos_errors() -> None:
-    for kind in (*EXCEPTIONS.values(), ConnectionClosedError):
+    for kind in (*EXCEPTIONS.values(), ConnectionClosedError, LockTimeout):
         twin = getattr(exceptions, kind.__name__, exceptions.ZookeeperError)  # an older kazoo lacks some
         if not issubclass(kind, twin):
             kind.__bases__ = (*kind.__bases__, twin)

@@ -26,6 +26,12 @@ from consensus_lab.zookeeper.client import (
     ZookeeperError,
 )
 from consensus_lab.zookeeper.client.cnxn import ENDED
+from consensus_lab.zookeeper.client.errors import (
+    OperationTimeoutError,
+    RequestTimeoutError,
+    SessionMovedError,
+    ThrottledOpError,
+)
 from consensus_lab.zookeeper.connect.answer import Answer, begun
 from consensus_lab.zookeeper.connect.callbacks import outcome
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
@@ -35,6 +41,10 @@ if TYPE_CHECKING:
 
 F = TypeVar("F", bound=Callable[..., Any])
 NOTHING = object()
+PASSING = (OperationTimeoutError, RequestTimeoutError, SessionMovedError, ThrottledOpError)
+"""The refusals after which the same read may succeed."""
+PAUSE = 0.5
+"""Seconds before it is tried again."""
 
 
 class LastingWatch(ABC):
@@ -114,6 +124,10 @@ class LastingWatch(ABC):
                 mark, found = await self._read()
             except (ConnectionLoss, SessionExpiredError):  # the next connection leads to the next read
                 self._event = self._event or event
+                continue
+            except PASSING:
+                self._event, self._due = self._event or event, True
+                await asyncio.sleep(PAUSE)
                 continue
             except ZookeeperError as error:
                 self._failed(error, "has stopped, because it cannot read the node")

@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.client import (
     OPEN_ACL_UNSAFE,
     BadArgumentsError,
     ConnectionClosedError,
+    ConnectionLoss,
     KazooState,
     KeeperState,
     NoAuthError,
@@ -37,8 +38,10 @@ from consensus_lab.zookeeper.connect import (
     Client,
     ConfigurationError,
     KazooClient,
+    KazooRetry,
     connect,
 )
+from consensus_lab.zookeeper.recipes.locks import LockTimeout
 from tests.patience import PATIENCE
 from tests.zookeeper.connect.stories import Stage
 
@@ -124,7 +127,7 @@ def test_a_missing_chroot_is_made_but_nothing_above_it(stage: Stage) -> None:
 
 
 def test_kazoos_except_clauses_catch_every_error(stage: Stage) -> None:
-    for kind in (*EXCEPTIONS.values(), ConnectionClosedError):
+    for kind in (*EXCEPTIONS.values(), ConnectionClosedError, LockTimeout):
         assert issubclass(kind, getattr(kazoo.exceptions, kind.__name__, kazoo.exceptions.ZookeeperError))
 
     async def story(zk: Client) -> None:
@@ -339,6 +342,17 @@ def test_the_root_is_never_deleted_and_close_ends_a_running_session(stage: Stage
         await zk.create("/mine", ephemeral=True)
         await zk.close()
         assert await stage.other.get_children("/") == []
+
+    stage.play(story)
+
+
+def test_kazoos_own_retry_cannot_repeat_a_call_that_is_awaited(stage: Stage) -> None:
+    async def story(zk: Client) -> None:
+        zk.cnxn.host.hang_up()
+        with pytest.raises(ConnectionLoss):
+            await kazoo.retry.KazooRetry(max_tries=-1)(zk.exists, "/")
+        zk.cnxn.host.hang_up()
+        assert await KazooRetry(max_tries=-1, delay=0)(zk.exists, "/")
 
     stage.play(story)
 

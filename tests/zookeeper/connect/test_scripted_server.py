@@ -6,6 +6,7 @@ import asyncio
 import struct
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from typing import Any
 
 import pytest
 
@@ -20,6 +21,7 @@ from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.connect.recipe_run import LATE, run_recipe
 from consensus_lab.zookeeper.recipes.exactly_once import create_numbered, delete_once
 from consensus_lab.zookeeper.recipes.locks import Lock
+from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -176,6 +178,18 @@ def test_an_answer_with_half_a_record_costs_the_connection() -> None:
             await zk.get_acls("/a")
 
     play(lambda connection, type: b"\0\0", story)
+
+
+def test_a_lasting_watch_asks_a_busy_server_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.zookeeper.connect.watches.PAUSE", 0)
+    answers: list[Answer] = [Code.THROTTLEDOP, Code.NONODE, Code.NONODE]
+    calls: list[object] = []
+
+    async def story(zk: Any) -> None:
+        await zk.DataWatch("/a", lambda *found: calls.append(found))
+
+    play(lambda connection, type: answers.pop(0), story)
+    assert calls == [(None, None)]
 
 
 def test_a_numbered_node_is_found_by_a_server_that_is_behind() -> None:
