@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Ensemble", "FaultError", "LostAnswerError", "Server", "Tried", "ensemble", "server"]
 
+__tracebackhide__ = True  # pytest shows the user's frames, not these
+
 PLACES = {
     "Ensemble": "testing.several",
     "FaultError": "serve.faults.arguments",

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from consensus_lab.zookeeper.testing.several import Ensemble
     from consensus_lab.zookeeper.testing.single import Server
 
+__tracebackhide__ = True
+
 MARKER = (
     "zookeeper(settings, size=3, **more): lines of zoo.cfg for the fixtures zookeeper and zookeeper_ensemble, as in "
     'zookeeper(tickTime=500) or zookeeper({"jute.maxbuffer": 4_000_000}); size is the number of servers in the ensemble'

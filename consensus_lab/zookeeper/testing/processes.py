@@ -13,14 +13,16 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.faults.child import Child
+from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, Child
 from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS
 from consensus_lab.zookeeper.testing.ports import HOST, Ports
 from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
+
+__tracebackhide__ = True
 
 HERE = Path(__file__).absolute().parent
 PROGRAM = (
@@ -104,16 +106,19 @@ class Processes:
             own |= {"clientPortAddress": HOST, "clientPort": str(port)}
             (self.home_of(sid) / "zoo.cfg").write_bytes(zoo_cfg(self.settings | own | members))
 
-    def exit_codes(self) -> list[int]:
-        """The exit codes of the servers that have ended."""
-        ended = [child.process for child in self.children.values() if not child.runs]
-        return [process.returncode for process in ended if process is not None]
+    def exit_code(self, sid: int) -> int | None:
+        """The exit code of a server that has stopped answering, or None if it hangs."""
+        process = self.children[sid].process
+        try:
+            return process.wait(END_WITHIN) if process is not None else None
+        except subprocess.TimeoutExpired:
+            return None
 
-    def why_not_started(self) -> Exception:
+    def why_not_started(self, codes: Collection[int | None]) -> Exception:
         """The error for a server that has ended while it started."""
         lines = self.log.read_text("utf-8", "replace").splitlines()
         refusals = [found[1] for line in lines if (found := re.search(" REFUSED (.*)", line))]
-        if BAD_SETTINGS in self.exit_codes() and refusals:
+        if BAD_SETTINGS in codes and refusals:
             return ValueError(f"the ZooKeeper server cannot use these settings: {refusals[-1]}")
         return RuntimeError("\n".join(["the ZooKeeper server could not start. Its log ends with:", *lines[-20:]]))
 

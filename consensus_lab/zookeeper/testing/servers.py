@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from typing import Self
 
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError, hexadecimal
@@ -116,20 +117,14 @@ class Servers(LosesAnswers):
         with self._fault("advance_time", seconds) as control:
             return control.advance_time(seconds)
 
-    @contextmanager
-    def _fault(self, name: str, *given: object, session: object = EVERY) -> Iterator[Control]:
-        """Around a fault: note it for the log, unless its arguments are refused."""
+    def _fault(self, name: str, *given: object, session: object = EVERY) -> Noted:
+        """Around a fault: note it for the log."""
         control = self._control
         shown = [repr(each) for each in given]
         if session is not EVERY:
             shown.append(hexadecimal(session) if isinstance(session, int) else repr(session))
-        entry = self._processes.log.stat().st_size, f"{name}({', '.join(shown)})"
-        self._done.append(entry)
-        try:
-            yield control
-        except FaultError as error:
-            self._done.remove(entry)
-            raise error.with_traceback(None) from None  # the sentence says all
+        self._done.append((self._processes.log.stat().st_size, f"{name}({', '.join(shown)})"))
+        return Noted(control, partial(self._done.remove, self._done[-1]))
 
     @property
     def _control(self) -> Control:
@@ -188,11 +183,12 @@ class Servers(LosesAnswers):
         processes = self._processes
         for starts_left in reversed(range(STARTS)):
             self._faults.settle()
-            if not processes.exit_codes():
+            codes = [processes.exit_code(sid) for sid in processes.children.keys() - self._faults.states().keys()]
+            if not codes:
                 self._log_begins = processes.log.stat().st_size
                 return
-            if PORT_TAKEN not in processes.exit_codes() or not starts_left:
-                raise processes.why_not_started()
+            if PORT_TAKEN not in codes or not starts_left:
+                raise processes.why_not_started(codes)
             if may_move:
                 processes.change_client_ports(haunted=False)
             processes.start_afresh()
@@ -204,6 +200,21 @@ class Servers(LosesAnswers):
     @property
     def closed(self) -> bool:
         return self._processes.closed
+
+
+class Noted:
+    """A block that does a fault. If that is refused, it is forgotten, and the error has the sentence and no frames."""
+
+    def __init__(self, control: Control, forget: Callable[[], None]) -> None:
+        self._control, self._forget = control, forget
+
+    def __enter__(self) -> Control:
+        return self._control
+
+    def __exit__(self, kind: object, error: object, frames: object) -> None:
+        if isinstance(error, FaultError):
+            self._forget()
+            raise FaultError(str(error)) from None
 
 
 def session_id(given: object) -> object:

@@ -8,6 +8,8 @@ from math import ceil
 
 from consensus_lab.zookeeper.testing.ports import HOST
 
+__tracebackhide__ = True
+
 DEFAULTS = {
     "tickTime": "200",
     "minSessionTimeout": "100",  # a client gets the timeout that it asks for, whatever the tick is

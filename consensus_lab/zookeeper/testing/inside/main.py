@@ -33,6 +33,7 @@ class Hosted(Protocol):
 def main(kind: str, home: str) -> NoReturn:
     """Run the server whose zoo.cfg is in the folder `home`. `kind` is "single" or "member"."""
     orders = Orders()
+    sys.stderr.reconfigure(encoding="utf-8")  # type: ignore[union-attr]
     name = "" if kind == "single" else f"server {Path(home).name.removeprefix('server')}: "
     form = f"%(asctime)s.%(msecs)03d %(levelname)s {name}%(message)s"
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format=form, datefmt="%H:%M:%S")

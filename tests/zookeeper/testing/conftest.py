@@ -1,0 +1,13 @@
+"""In a user's project the plugin keeps its servers until pytest ends. Our run is long, so they end with each module."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from consensus_lab.zookeeper.testing.plugin import Kept
+
+
+@pytest.fixture(scope="module")
+def _zookeeper_kept():
+    with ExitStack() as endings:
+        yield Kept(endings)

@@ -1,0 +1,220 @@
+"""Real runs of pytest in a user's project: with workers, with a failure, unused, and killed."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+from textwrap import dedent
+
+import psutil
+import pytest
+
+from tests.conftest import REPO
+from tests.patience import PATIENCE, until
+
+pytestmark = pytest.mark.long
+
+PYTEST = [sys.executable, "-P", "-m", "pytest", "-q", "-W", "error", "--strict-markers", "-p", "no:cacheprovider"]
+
+
+class Project:
+    """A folder with a user's tests, and a folder for temporary files that nothing else uses."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.temporary = folder / "project", folder / "临时 files"
+        self.folder.mkdir()
+        self.temporary.mkdir()
+        (self.folder / "pytest.ini").touch()
+        kept = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+        self.variables = kept | {"TMPDIR": str(self.temporary), "PYTHONPATH": str(REPO)}
+
+    def write(self, **files: str) -> None:
+        for name, text in files.items():
+            (self.folder / f"{name}.py").write_text(dedent(text))
+
+    def start(self, *command: str) -> subprocess.Popen[str]:
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        return subprocess.Popen(command, cwd=self.folder, env=self.variables, text=True, process_group=0, **pipes)
+
+    def run(self, *command: str) -> str:
+        with self.start(*command) as process:
+            return process.communicate(timeout=PATIENCE)[0]
+
+    def folders_left(self) -> list[Path]:
+        return list(self.temporary.glob("consensus-lab-*"))
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def test_workers_have_their_own_servers_and_each_test_an_empty_tree(project):
+    project.write(
+        gzip="raise SystemExit('a file of the user has taken the place of a module of the server')",
+        test_it="""
+        import pytest
+        from kazoo.client import KazooClient
+
+        @pytest.mark.parametrize("number", range(12))
+        def test_alone(zookeeper, number):
+            with open("hosts", "a") as file:
+                print(zookeeper.hosts, file=file)
+            client = KazooClient(zookeeper.hosts, timeout=120)
+            client.start(120)
+            assert client.get_children("/") == ["zookeeper"]
+            client.create("/taken")
+            client.stop()
+            client.close()
+        """,
+    )
+    shown = project.run(*PYTEST, "-n", "2", "--import-mode=importlib")
+    assert shown.splitlines()[-1].startswith("12 passed in "), shown
+    assert len(set((project.folder / "hosts").read_text().split())) == 12
+    assert project.folders_left() == []
+
+
+def test_only_a_failure_shows_the_faults_and_the_log(project):
+    project.write(
+        test_it="""
+        import pytest
+
+        def test_passes(zookeeper):
+            zookeeper.advance_time(111)
+
+        def test_fails(zookeeper):
+            zookeeper.advance_time(222)
+            zookeeper.restart()
+            zookeeper.expire_session(None)
+
+        @pytest.mark.zookeeper("tickTime=5")
+        def test_wrong_marker(zookeeper):
+            pass
+        """
+    )
+    shown = project.run(*PYTEST, "-s")
+    before, _, section = shown.partition("Faults and log of zookeeper")
+    assert "FAULT advance_time(222)\n" in section, shown
+    assert section.index("FAULT restart()") < section.index("INFO serving")
+    assert "FAULT advance_time(111)" not in shown
+    assert "INFO" not in before
+    assert "FaultError: None is not the id of a session" in before
+    assert "control.py" not in before, "the traceback has only the user's lines"
+    assert "the marker's arguments are not settings" in before
+
+
+def test_a_run_that_does_not_use_it_imports_nearly_nothing_and_keeps_its_own_fixture(project):
+    project.write(
+        conftest="""
+        import pytest
+
+        @pytest.fixture
+        def zookeeper():
+            return "the user's own"
+        """,
+        test_it="""
+        import sys, pytest
+
+        @pytest.mark.zookeeper
+        def test_it(zookeeper):
+            assert zookeeper == "the user's own"
+            ours = {name.rpartition(".")[2] for name in sys.modules if name.startswith("consensus_lab")}
+            assert ours == {"consensus_lab", "old_names", "zookeeper", "testing", "plugin"}
+
+        def test_our_modules_are_not_compiled_anew_as_test_code():
+            from consensus_lab.zookeeper.wire import numbers
+
+            assert type(numbers.__loader__).__name__ == "SourceFileLoader"
+        """,
+    )
+    imported_before = "import sys, consensus_lab, pytest; pytest.main(sys.argv[1:])"
+    shown = project.run(sys.executable, "-c", imported_before, *PYTEST[4:])
+    assert shown.splitlines()[-1].startswith("2 passed in "), shown
+
+
+STUCK = """
+import os, sys, pytest
+from consensus_lab.zookeeper.testing import server
+
+def test_stuck({fixture}):
+    {faults}
+    forked = os.fork()
+    if forked:
+        print("stuck", forked, flush=True)
+    else:
+        os.setsid()
+    os.read(0, 1)
+    os._exit(0)
+"""
+
+
+@pytest.mark.parametrize(
+    ("end", "fixture", "faults"),
+    [
+        (signal.SIGKILL, "zookeeper_ensemble", "zookeeper_ensemble.kill(1); zookeeper_ensemble.pause(2)"),
+        (signal.SIGKILL, "zookeeper", "zookeeper.kill()"),
+        (signal.SIGINT, "zookeeper", "zookeeper.pause(); never_closed = server()"),
+    ],
+    ids=["kill -9", "kill -9 without a server", "Ctrl-C"],
+)
+def test_nothing_stays_behind_even_while_a_forked_process_lives_on(project, end, fixture, faults):
+    project.write(test_it=STUCK.format(fixture=fixture, faults=faults))
+    with project.start(*PYTEST, "-s", "-W", "ignore::DeprecationWarning") as run:
+        line = run.stdout.readline()
+        assert line.startswith("stuck"), line + run.communicate()[0]
+        forked = psutil.Process(int(line.split()[1]))
+        until(lambda: os.getsid(forked.pid) == forked.pid)
+        started = set(psutil.Process(run.pid).children(recursive=True)) - {forked}
+        assert started
+        assert project.folders_left()
+        os.killpg(run.pid, end)  # as a terminal does it
+        run.wait(PATIENCE)
+        until(lambda: not any(map(lives, psutil.wait_procs(started, 0.02)[1])))
+        assert project.folders_left() == []
+        assert lives(forked)
+
+
+def lives(process):
+    with suppress(psutil.NoSuchProcess):
+        return process.status() != psutil.STATUS_ZOMBIE
+    return False
+
+
+WITHOUT_PYTEST = """
+import subprocess, sys
+subprocess.CREATE_NEW_PROCESS_GROUP = 0  # the imitation of Windows leaves this module as it is
+from kazoo.client import KazooClient
+from consensus_lab.zookeeper.testing import ensemble, server
+
+with server() as zookeeper:
+    zookeeper.reset(new_ports=True)
+    client = KazooClient(zookeeper.hosts, timeout=120)
+    client.start(120)
+    client.create("/kept")
+    assert "zk_znode_count" in client.command(b"mntr") and "os.memory.max" in client.command(b"envi")
+    client.stop()
+    client.close()
+    zookeeper.restart()
+    client.start(120)
+    assert client.exists("/kept")
+    client.stop()
+    client.close()
+assert "pytest" not in sys.modules
+print("one server works")
+if sys.argv[1] == "windows":
+    try:
+        ensemble()
+    except RuntimeError as error:
+        print(error)
+"""
+
+
+@pytest.mark.parametrize(("system", "more"), [("windows", "an ensemble needs Linux or macOS."), ("macos", "")])
+def test_a_server_runs_on_other_systems_and_without_pytest(project, system, more):
+    project.variables["PYTHONPATH"] += f"{os.pathsep}{REPO / 'tests' / 'compatibility' / system}"
+    shown = project.run(sys.executable, "-W", "error", "-c", WITHOUT_PYTEST, system)
+    assert shown.startswith(f"one server works\n{more}"), shown
+    assert shown.count("\n") == 1 + bool(more), shown
+    assert project.folders_left() == []

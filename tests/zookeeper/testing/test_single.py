@@ -1,0 +1,213 @@
+"""One server for a test: it begins as new whatever the last test did, and takes settings and faults as plain calls."""
+
+import asyncio
+import multiprocessing
+import socket
+import threading
+from unittest import mock
+
+import pytest
+from kazoo.client import KazooState
+from kazoo.exceptions import ConnectionLoss
+
+from consensus_lab.zookeeper.client import CreateMode
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.serve.configuration.properties import parse_properties
+from consensus_lab.zookeeper.serve.monitoring.four_letter import WORDS
+from consensus_lab.zookeeper.testing import FaultError, ensemble, server
+from consensus_lab.zookeeper.testing.ports import Ports
+from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
+from tests.patience import PATIENCE
+from tests.zookeeper.serve.wire import four_letters
+from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess
+
+pytestmark = pytest.mark.long
+
+
+def port_of(zookeeper):
+    return int(zookeeper.hosts.removeprefix("127.0.0.1:"))
+
+
+def once_in(state, client):
+    """An event that is set when a kazoo client reaches this state."""
+    reached = threading.Event()
+    client.add_listener(lambda now: reached.set() if now == state else None)
+    return reached
+
+
+@pytest.mark.parametrize("last", ["heal", "pause", "kill"])
+def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
+    with kazoo(zookeeper.hosts) as never_stopped:
+        old_port = port_of(zookeeper)
+        make_a_mess(zookeeper, never_stopped)
+        getattr(zookeeper, last)()
+        zookeeper.reset(new_ports=True)
+        assert_as_new(zookeeper)
+        with pytest.raises(ConnectionRefusedError):
+            four_letters(old_port, "ruok")
+        with socket.socket() as other_worker, pytest.raises(OSError, match="in use"):
+            other_worker.bind(("127.0.0.1", old_port))
+
+
+def test_after_a_reset_on_the_same_port_a_client_learns_that_its_session_is_over(zookeeper):
+    hosts = zookeeper.hosts
+    with kazoo(hosts) as client:
+        client.create("/before")
+        lost = once_in(KazooState.LOST, client)
+        zookeeper.reset()
+        assert zookeeper.hosts == hosts
+        assert lost.wait(PATIENCE)
+        assert client.retry(client.get_children, "/") == ["zookeeper"]
+
+
+def test_a_restart_keeps_the_port_the_tree_and_the_sessions(zookeeper):
+    with kazoo(zookeeper.hosts) as client:
+        _, before = client.create("/mine", b"data", ephemeral=True, include_data=True)
+        zookeeper.kill()
+        with pytest.raises(ConnectionRefusedError):
+            four_letters(port_of(zookeeper), "ruok")
+        zookeeper.restart()
+        assert client.retry(client.get, "/mine") == (b"data", before)
+        assert client.client_id[0] == before.ephemeralOwner
+        assert client.set("/mine", b"later").mzxid > before.mzxid
+
+
+@pytest.mark.parametrize("given", [lambda it: it, lambda it: it.client_id, lambda it: it.client_id[0]])
+def test_a_session_is_named_by_its_client_or_its_id(zookeeper, given):
+    with kazoo(zookeeper.hosts) as client, kazoo(zookeeper.hosts) as other:
+        client.create("/mine", ephemeral=True)
+        id = client.client_id[0]
+        zookeeper.expire_session(given(client))
+        assert other.exists("/mine") is None
+        assert f"FAULT expire_session({id:#x})" in zookeeper.log
+
+
+def test_an_answer_is_lost_and_its_request_is_done(zookeeper):
+    with kazoo(zookeeper.hosts) as client:
+        zookeeper.lose_next_answer("/job", "create")
+        client.create("/other")
+        with pytest.raises(ConnectionLoss):
+            client.create("/job")
+        assert client.retry(client.exists, "/job")
+        assert [(lost.operation, lost.path) for lost in zookeeper.lost_answers] == [("create", "/job")]
+
+
+def test_faults_work_inside_an_event_loop_and_time_ends_containers_and_ttl_nodes(zookeeper):
+    async def program():
+        async with connect(zookeeper.hosts, timeout=PATIENCE) as zk:
+            await zk.create_node("/for-an-hour", b"", None, CreateMode.PERSISTENT_WITH_TTL, ttl=3_600_000)
+            await zk.create_node("/box", b"", None, CreateMode.CONTAINER)
+            await zk.delete(await zk.create("/box/thing"))
+            zookeeper.advance_time(3000)
+            assert sorted(await zk.get_children("/")) == ["for-an-hour", "zookeeper"]
+            assert zookeeper.advance_time(601).nodes == ["/for-an-hour"]
+            zookeeper.expire_session(zk)
+            assert zookeeper.sessions == []
+
+    asyncio.run(program())
+
+
+def test_every_four_letter_word_is_answered(zookeeper):
+    for word in set(WORDS) - {"stmk"}:
+        assert "whitelist" not in four_letters(port_of(zookeeper), word)
+    assert four_letters(port_of(zookeeper), "ruok") == "imok"
+    with kazoo(zookeeper.hosts) as client:
+        assert client.server_version()[:2] == (3, 9)
+
+
+def test_mocks_of_time_reach_neither_the_server_nor_its_faults(zookeeper):
+    zookeeper.pause()
+    with mock.patch("time.time"), mock.patch("time.monotonic"), mock.patch("time.sleep") as sleep:
+        zookeeper.resume()
+        zookeeper.advance_time(5)
+        zookeeper.reset()
+    sleep.assert_not_called()
+    assert_as_new(zookeeper)
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_process_uses_the_server_and_cannot_end_it(zookeeper):
+    def work():
+        with kazoo(zookeeper.hosts) as client:
+            client.create("/from-the-fork")
+        with pytest.raises(RuntimeError, match="only the process that has started"):
+            zookeeper.drop_connections()
+        zookeeper.close()
+
+    forked = multiprocessing.get_context("fork").Process(target=work)
+    forked.start()
+    forked.join()
+    assert forked.exitcode == 0
+    with kazoo(zookeeper.hosts) as client:
+        assert client.exists("/from-the-fork")
+        assert zookeeper.drop_connections() == 1
+
+
+class TestSettings:
+    pytestmark = pytest.mark.zookeeper({"zookeeper.skipACL": True}, tickTime=50, maxSessionTimeout=9000)
+
+    @pytest.mark.zookeeper(maxSessionTimeout=200_000)
+    def test_markers_add_up_and_the_nearest_wins(self, zookeeper):
+        told = four_letters(port_of(zookeeper), "conf")
+        assert "tickTime=50\n" in told
+        assert "maxSessionTimeout=200000\n" in told
+        with kazoo(zookeeper.hosts) as client:
+            client.create("/locked", acl=client.get_acls("/zookeeper/config")[0])
+            client.set("/locked", b"no right is needed")
+
+    def test_a_short_tick_does_not_shorten_the_patience_of_servers(self):
+        assert settings_of(None, {"tickTime": 10})["syncLimit"] == "2000"
+        assert settings_of(None, {"tickTime": 10, "syncLimit": 5})["syncLimit"] == "5"
+
+
+def test_the_next_test_has_the_usual_settings_again(zookeeper):
+    zookeeper.begin_again({"tickTime": 50})
+    zookeeper.begin_again({})
+    assert "tickTime=200\n" in four_letters(port_of(zookeeper), "conf")
+
+
+@pytest.mark.parametrize(
+    ("start", "sentence"),
+    [
+        (lambda: server(ticktime=5), "ticktime is not a key of zoo.cfg; did you mean tickTime?"),
+        (lambda: server(snapCount="many"), "cannot use these settings: snapCount is 'many'; allowed: "),
+        (lambda: server(clientPort=2181), "clientPort cannot be set"),
+        (lambda: server("tickTime=5"), "by name or in a dict"),
+        (lambda: ensemble(size=1), "for a single server, use server()"),
+    ],
+)
+def test_wrong_settings_get_a_sentence_and_leave_nothing(start, sentence, tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    with pytest.raises((ValueError, TypeError)) as raised:
+        start()
+    assert sentence in str(raised.value)
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_refused_fault_is_not_in_the_log(zookeeper):
+    with pytest.raises(FaultError, match="there is no session 0x7"):
+        zookeeper.expire_session(7)
+    assert "FAULT" not in zookeeper.log
+
+
+def test_a_start_that_finds_its_port_taken_chooses_another(monkeypatch):
+    reserve, thieves = Ports.reserve, []
+
+    def stolen_once(ports):
+        port = reserve(ports)
+        if not thieves:
+            thieves.append(socket.create_server(("127.0.0.1", port)))
+        return port
+
+    monkeypatch.setattr(Ports, "reserve", stolen_once)
+    with server() as zookeeper, thieves[0] as thief:
+        assert port_of(zookeeper) != thief.getsockname()[1]
+        assert four_letters(port_of(zookeeper), "ruok") == "imok"
+    with pytest.raises(RuntimeError, match="has ended: use it inside its with statement"):
+        zookeeper.reset()
+
+
+@pytest.mark.parametrize("folder", [r"C:\Users\张三\new\tmp", "/tmp/é 😀"])
+def test_any_folder_can_stand_in_zoo_cfg(folder):
+    (read,) = parse_properties(zoo_cfg({"dataDir": folder}).decode("latin-1"), "zoo.cfg")
+    assert read.value == folder
