@@ -29,6 +29,7 @@ PARTS = (
     "zookeeper",
     "zookeeper_scale",
     "ensemble",
+    "fixture",
     "projects",
 )
 LONG = ("millions",)
