@@ -186,7 +186,7 @@ def test_a_lasting_watch_asks_a_busy_server_again(monkeypatch: pytest.MonkeyPatc
     calls: list[object] = []
 
     async def story(zk: Any) -> None:
-        await zk.DataWatch("/a", lambda *found: calls.append(found))
+        await zk.DataWatch("/a", lambda data, stat: calls.append((data, stat)))
 
     play(lambda connection, type: answers.pop(0), story)
     assert calls == [(None, None)]
