@@ -26,7 +26,7 @@ from consensus_lab.zookeeper.serve.security.tls import subject_of
 from consensus_lab.zookeeper.serve.service import FULL, UNREAD, Service
 
 WORD = 4  # bytes: a four-letter word, or the length of a first frame
-MOST_UNSENT = 64 * 1024 * 1024  # bytes that a client may leave unread before its connection is closed
+MOST_UNSENT = 64 * 1024 * 1024  # bytes that a client may leave unread, besides one node's data; then it is cut off
 LINGER = 5.0  # seconds that a client has to read the last replies before its connection is closed
 HIGH_WATER = 256 * 1024  # unsent bytes; above this the server reads no more requests from the client
 
@@ -93,7 +93,7 @@ class Client(asyncio.Protocol):
             return
         out = connection.out
         if out:
-            if transport.get_write_buffer_size() > MOST_UNSENT:
+            if transport.get_write_buffer_size() > MOST_UNSENT + self._service.core.settings.longest_frame:
                 transport.abort()
                 return
             data = out[0] if len(out) == 1 else b"".join(out)
