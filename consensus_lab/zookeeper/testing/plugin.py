@@ -110,7 +110,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         given = getattr(item, "funcargs", None) or {}
         found: dict[Servers, str] = {each: name for name, each in given.items() if isinstance(each, module.Servers)}
         for servers, name in found.items():
-            report.sections.append((f"Faults and log of {name}", shortened(servers.log)))
+            if log := servers.log:
+                report.sections.append((f"Faults and log of {name}", shortened(log)))
     return report
 
 

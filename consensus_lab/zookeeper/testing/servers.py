@@ -65,7 +65,7 @@ class Servers(LosesAnswers):
 
     @property
     def log(self) -> str:
-        """What the servers have logged since the last reset, with a line for each fault."""
+        """What the servers have logged since the last reset, with a line for each fault, and the lost answers last."""
         if self.closed:
             return ""
         with self._processes.log.open("rb") as file:
@@ -73,7 +73,10 @@ class Servers(LosesAnswers):
             parts = []
             for after, fault in self._done:
                 parts += [file.read(max(after - file.tell(), 0)), f"{'':12} FAULT {fault}\n".encode()]
-            return b"".join([*parts, file.read()]).decode(errors="replace") or "no faults, and nothing in the log"
+            text = b"".join([*parts, file.read()]).decode(errors="replace")
+        for session, operation, path in self.lost_answers:
+            text += f"{'':12} FAULT has lost the answer to {operation} {path}, in session {hexadecimal(session)}\n"
+        return text
 
     # -- faults --------------------------------------------------------------------------------------------------------
 

@@ -44,4 +44,6 @@ class Server(Servers):
             self._processes.children[ONLY].ask("save")
 
     def _empty(self, *, changed: bool, new_ports: bool) -> bool:
-        return bool(self._processes.children[ONLY].ask("renew", not new_ports))
+        child = self._processes.children[ONLY]
+        child.start()  # after `kill`
+        return bool(child.ask("renew", not new_ports))

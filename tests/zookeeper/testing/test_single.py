@@ -49,11 +49,13 @@ def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
             other_worker.bind(("127.0.0.1", old_port))
 
 
-def test_after_a_reset_on_the_same_port_a_client_learns_that_its_session_is_over(zookeeper):
+@pytest.mark.parametrize("last", ["heal", "kill"])
+def test_after_a_reset_on_the_same_port_a_client_learns_that_its_session_is_over(zookeeper, last):
     hosts = zookeeper.hosts
     with kazoo(hosts) as client:
         client.create("/before")
         lost = once_in(KazooState.LOST, client)
+        getattr(zookeeper, last)()
         zookeeper.reset()
         assert zookeeper.hosts == hosts
         assert lost.wait(PATIENCE)
@@ -90,6 +92,7 @@ def test_an_answer_is_lost_and_its_request_is_done(zookeeper):
             client.create("/job")
         assert client.retry(client.exists, "/job")
         assert [(lost.operation, lost.path) for lost in zookeeper.lost_answers] == [("create", "/job")]
+        assert "FAULT has lost the answer to create /job" in zookeeper.log
 
 
 def test_faults_work_inside_an_event_loop_and_time_ends_containers_and_ttl_nodes(zookeeper):
