@@ -54,6 +54,7 @@ class Journal:
         self.syncs = 0
         self._size = 0
         self._failed = False
+        self._new_folders = [folder for folder in path.parents if not folder.exists()]
         self._file = self._open()
         try:
             self._lock()
@@ -119,14 +120,16 @@ class Journal:
 
     def _settle(self) -> None:
         """Sync everything that was found before it is used. Its writer may have died before its own fsync."""
-        directory = os.open(self.path.parent, os.O_RDONLY)
         try:
             fsync(self._file)
-            fsync(directory)  # otherwise a crash could remove the whole file
+            for named in (self.path, *self._new_folders):
+                directory = os.open(named.parent, os.O_RDONLY)
+                try:
+                    fsync(directory)  # otherwise a crash could remove the whole file or folder
+                finally:
+                    os.close(directory)
         except OSError as error:
             raise self._failure(error) from error
-        finally:
-            os.close(directory)
 
     def _check_magic(self, data: bytes) -> None:
         if data.startswith(MAGIC):

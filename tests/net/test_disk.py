@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 import consensus_lab
-from consensus_lab.net import disk
+from consensus_lab.net import disk, journal
+from consensus_lab.net.codec import Codec
 
 FULL, FILE = 51, 7
 
@@ -49,3 +50,12 @@ def test_a_sync_that_failed_is_not_tried_again(monkeypatch: pytest.MonkeyPatch):
 def test_no_other_module_syncs_by_itself():
     files = Path(consensus_lab.__file__).parent.rglob("*.py")
     assert [file.name for file in files if re.search(rb"os\.f(data)?sync\b", file.read_bytes())] == ["disk.py"]
+
+
+def test_a_journal_in_new_folders_outlives_a_power_cut(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """The name of each new folder is on the disk only when the folder above it is synced."""
+    synced = set()
+    monkeypatch.setattr(journal, "fsync", lambda descriptor: synced.add(os.fstat(descriptor).st_ino))
+    path = tmp_path / "data" / "n1" / "journal"
+    journal.Journal(path, Codec({})).close()
+    assert synced == {each.stat().st_ino for each in (path, path.parent, path.parent.parent, tmp_path)}
