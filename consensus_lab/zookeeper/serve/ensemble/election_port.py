@@ -94,8 +94,8 @@ class ElectionPort:
 
     def send(self, sid: int, notification: Notification) -> None:
         """Send a notification now, or once there is a connection. A newer notification replaces a waiting one."""
-        if sid not in self._guests and sid not in self._known.members:
-            return
+        if sid not in self._lines and sid not in self._guests and sid not in self._known.members:
+            return  # a guest that has lost its place
         self._last[sid] = encode_notification(notification, str(self._known.active))
         line = self._lines.get(sid)
         if line is not None and line.is_open and line.transport.get_write_buffer_size() > MOST_UNSENT:
@@ -156,7 +156,7 @@ class ElectionPort:
         """Tell of a server that takes call after call, and sends no vote. Only its own log can say why."""
         now = asyncio.get_running_loop().time()
         if now - self._unanswered.setdefault(sid, now) > ANSWER_WITHIN:
-            fault = "does not call back" if sid > self._me.sid else "hangs up without a vote"
+            fault = "does not call back" if sid > self._me.sid else "sends no vote"
             self._complain(
                 sid,
                 f"server {sid} at {written(place)} takes calls, but {fault}; see its log, and compare the lines "

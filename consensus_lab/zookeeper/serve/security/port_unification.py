@@ -85,7 +85,9 @@ def listening_sockets(host: str | None, port: int, backlog: int) -> list[socket.
         opened = [socket.create_server(("", port), family=socket.AF_INET6, backlog=backlog, dualstack_ipv6=True)]
     else:
         family = socket.AF_INET6 if host and ":" in host else socket.AF_INET
-        opened = [socket.create_server((host or "", port), family=family, backlog=backlog)]
+        has_zone = host is not None and "%" in host  # as in fe80::1%eth0, which only getaddrinfo understands
+        address = socket.getaddrinfo(host, port, family)[0][4] if has_zone else (host or "", port)
+        opened = [socket.create_server(address, family=family, backlog=backlog)]
     for each in opened:
         each.setblocking(False)
     return opened

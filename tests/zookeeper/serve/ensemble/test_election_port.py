@@ -156,6 +156,22 @@ def test_a_member_is_called_at_its_old_address_while_a_new_one_is_only_proposed(
     asyncio.run(story())
 
 
+def test_a_removed_server_still_hears_who_leads(tmp_path: Path) -> None:
+    async def story() -> None:
+        async with playing(tmp_path, 3, "reconfigEnabled=true") as ensemble:
+            await lead(ensemble)
+            reader, writer = await greet(ensemble, 4)
+            await until(lambda: 4 in ensemble.member.bus._election._lines)
+            process = ensemble.member.process
+            active = process.configuration
+            assert isinstance(active, Membership)
+            process.use(replace(active, members={sid: active.members[sid] for sid in (1, 2, 3)}), None)
+            writer.write(vote_for(4))
+            assert (await next_vote(reader)).state is State.LEADING
+
+    asyncio.run(story())
+
+
 # -- the first round of a change to SASL -------------------------------------------------------------------------------
 
 

@@ -117,6 +117,9 @@ class Listener:
             self._loop.remove_reader(listening.fileno())
             self._loop.call_later(OUT_OF_FILES, self._watch, listening)
             return
+        if not peer:  # macOS has no address for a caller that has hung up already
+            called.close()
+            return
         called.setblocking(False)
         self._callers.take(called, plain_address(peer[0]))
 

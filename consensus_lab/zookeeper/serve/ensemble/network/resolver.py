@@ -33,7 +33,7 @@ class Resolver:
         if is_address(host):
             return [host]
         found = await self._ask(socket.getaddrinfo, host, None, socket.AF_UNSPEC, socket.SOCK_STREAM)
-        return list(dict.fromkeys(each[4][0] for each in found))
+        return list(dict.fromkeys(f"{at[0]}%{at[3]}" if any(at[3:]) else at[0] for *_, at in found))  # fe80::1%2
 
     async def name(self, address: str) -> str:
         """Return the name that reverse DNS has for an address."""
