@@ -68,8 +68,7 @@ class Administration:
 
     def _access(self, acl: Sequence[AnyACL] | None) -> tuple[ACL, ...] | None:
         """The access control list of a new node. As in kazoo, an empty one means the default."""
-        acl = acl or self.default_acl
-        return arguments.access_list(acl) if acl else None
+        return arguments.access_or_open(acl or self.default_acl)
 
     def _real(self, path: str, *, sequence: bool = False) -> str:
         """The path as the server knows it. Raises ValueError for an invalid path."""

@@ -53,6 +53,11 @@ def access_list(acl: Iterable[AnyACL]) -> tuple[ACL, ...]:
         raise TypeError(f"acl is a list of ACLs, such as {example}, not {cited(repr(acl))}") from None
 
 
+def access_or_open(acl: Iterable[AnyACL] | None) -> tuple[ACL, ...] | None:
+    """The same for a new node. None and an empty list open it to everybody, which is None."""
+    return access_list(acl) if acl else None
+
+
 class AsyncOnly:
     """A base for what is used in `async with`. A plain `with` gets an error that says so."""
 

@@ -33,7 +33,7 @@ class Transaction(AsyncOnly):
         submit: Callable[[Packet], Awaitable[Any]],
         real: Callable[..., str],
         chroot: str,
-        access: Callable[[Sequence[AnyACL] | None], Sequence[ACL] | None],
+        access: Callable[[Sequence[AnyACL] | None], Sequence[ACL] | None] = arguments.access_or_open,
     ) -> None:
         self.operations: list[Packet] = []
         self.results: list[Any] = []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
 from dataclasses import replace
 from pathlib import Path
 
@@ -152,7 +153,11 @@ def test_tls_works_with_kazoos_arguments_and_a_refusal_is_told_at_once(tmp_path:
                 assert "x509" in [info.auth_scheme for info in await zk.who_am_i()]
                 assert await zk.server_version() >= (3, 8)
             async with connect(f"127.0.0.1:{port}", use_ssl=True, verify_certs=False, **files) as zk:
-                assert zk.connected
+                zk.options.context = ssl.create_default_context()  # as if the server had a new certificate
+                zk.cnxn.session = replace(zk.cnxn.session, timeout=100)
+                zk.cnxn.host.hang_up()
+                with pytest.raises(ConnectionClosedError):
+                    await again(zk.exists, "/")
             with pytest.raises(NoServer, match=r"does not trust .* give its authority as `ca`"):
                 await connect(f"127.0.0.1:{port}", use_ssl=True, patience=2 * PATIENCE, **files)
             with pytest.raises(NoServer, match="TLS"):
