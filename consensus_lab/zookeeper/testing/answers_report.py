@@ -86,6 +86,8 @@ class Tried:
 class LostAnswerError(AssertionError):
     """A test failed after a lost answer, or could not be tried. `tried` has the details."""
 
+    __module__ = "consensus_lab.zookeeper.testing"  # where users import it from; pytest prints it before the message
+
     def __init__(self, message: str, tried: Tried | None = None) -> None:
         super().__init__(harmless(message))
         self.tried = tried or Tried([])

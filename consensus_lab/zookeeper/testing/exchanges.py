@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.core.requests import OPS_WITHIN, REQUEST_RECORDS, O
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from consensus_lab.zookeeper.wire.records import GetDataResponse, MultiHeader, ReplyHeader, Stat
+from consensus_lab.zookeeper.wire.records import GetDataResponse, MultiHeader, ReplyHeader
 
 MOST_SHOWN = 24
 """The number of characters of a node's data that a report shows."""
@@ -94,8 +94,6 @@ class Exchange:
             read = archive.read_record(GetDataResponse)
             data = repr(_cut(read.data or b"").decode())
             return tr("{data}, version {version}", data=data, version=read.stat.version)
-        if self.type == OpCode.set_data:
-            return tr("now version {version}", version=archive.read_record(Stat).version)
         if self.type in (OpCode.get_children, OpCode.get_children2):
             return counted(archive.read_int(), "node")
         if self.type in CREATES and (path := archive.read_ustring() or "") != self.paths[0]:

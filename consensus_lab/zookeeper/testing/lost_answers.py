@@ -8,6 +8,7 @@ that never makes the wanted request is a second run without a fault, and the nam
 
 from __future__ import annotations
 
+import logging
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
@@ -33,6 +34,9 @@ __tracebackhide__ = True  # pytest shows the user's frames, not these
 
 ATTEMPTS = 3
 """How many runs may pass without the wanted request before it counts as not tried."""
+
+EXPECTED_WARNINGS = ("Connection dropped", "Transition to CONNECTING")
+"""What kazoo logs in each run that loses an answer."""
 
 Errors = type[BaseException] | tuple[type[BaseException], ...]
 Log = list[Exchange | Return]
@@ -66,7 +70,7 @@ class LosesAnswers:
         over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
         is raised as it is.
         """
-        with _users_language():
+        with _users_language(), _quiet_kazoo() if only is None else nullcontext():
             _check_arguments(test, allow, time_limit)
             if self._relay is not None:
                 raise RuntimeError(tr("lose_each_answer is running already: call it outside the test that it runs"))
@@ -106,7 +110,7 @@ class Search:
                 raise LostAnswerError(report(tried, self._time_limit, len(numbers) - done), tried)
         if tried.failures:
             self._without_fault(first=False)  # a test that fails whenever it is run again says nothing of answers
-            cause = worst(tried).error if len(numbers) == 1 else None
+            cause = worst(tried).error if only is not None and len(numbers) == 1 else None
             raise LostAnswerError(report(tried, self._time_limit, 0), tried) from cause
         if not tried.cases:
             raise LostAnswerError(tr("no answer was lost, so nothing was tested") + f"\n{tried}", tried)
@@ -203,6 +207,21 @@ def _check_arguments(test: object, allow: object, time_limit: object) -> None:
         raise TypeError(tr("allow takes a class of errors or a tuple of them, such as allow=ConnectionLoss"))
     if not isinstance(time_limit, int | float) or not time_limit > 0:
         raise ValueError(tr("time_limit takes the seconds that one run may take, such as time_limit=60"))
+
+
+@contextmanager
+def _quiet_kazoo() -> Iterator[None]:
+    """pytest prints the log below the report, and two lines for each run would push the report off the screen."""
+
+    def is_news(record: logging.LogRecord) -> bool:
+        return not str(record.msg).startswith(EXPECTED_WARNINGS)
+
+    logger = logging.getLogger("kazoo.client")
+    logger.addFilter(is_news)
+    try:
+        yield
+    finally:
+        logger.removeFilter(is_news)
 
 
 def _users_language() -> AbstractContextManager[None]:

@@ -115,11 +115,11 @@ class Link:
         """Requests behind the one whose answer will be lost stay here, so that each run loses exactly one answer."""
         await self._welcomed.wait()
         with suppress(OSError, EOFError, struct.error):
-            while self._doomed is None:
+            while True:
                 frame = await self._frame(self._client)
-                self._note(frame)
-                await self._send(self._server, frame)
-            return
+                if self._doomed is None:
+                    self._note(frame)
+                    await self._send(self._server, frame)
         with suppress(OSError):
             self._server.shutdown(socket.SHUT_WR)
 

@@ -19,6 +19,8 @@ from typing import Any
 
 from consensus_lab.language.sentences import tr
 
+__tracebackhide__ = True  # pytest shows the user's frames, not these
+
 Test = Callable[[str], object]
 """Takes the addresses of the servers. It may be an `async def`."""
 
@@ -29,8 +31,8 @@ LIBRARIES = (
 )
 """Where code lies that the user did not write."""
 
-CLEANING_UP = 2.0
-"""Seconds to wait for what a run has left behind."""
+STOPPING, ENDING = 15.0, 2.0
+"""The most seconds to wait for the clients that a run has left behind, and then for its own thread if that hangs."""
 
 
 class UserRun:
@@ -74,9 +76,9 @@ class UserRun:
         if clients_left:
             stopping = threading.Thread(target=_stop_kazoo, args=[ports], daemon=True)  # a watcher may hang, too
             stopping.start()
-            stopping.join(CLEANING_UP)
+            stopping.join(STOPPING)
         if self._thread.is_alive():
-            self._thread.join(CLEANING_UP)
+            self._thread.join(ENDING)
 
     def _call(self, test: Test, hosts: str) -> None:
         try:
