@@ -9,7 +9,7 @@ theme:
   font: false
   icon: {logo: material/transit-connection-variant}
   favicon: assets/favicon.svg
-  features: [navigation.tabs, navigation.sections, navigation.top, navigation.footer, navigation.indexes, search.suggest, toc.follow, content.code.copy]
+  features: [navigation.tabs, navigation.sections, navigation.top, navigation.footer, navigation.indexes, search.suggest, toc.follow, content.code.copy, content.tabs.link]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -116,6 +116,8 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - LESSON queues-and-barriers
           - In practice: in-practice.md
           - LESSON workers
+      - Testing:
+          - Test your own program: testing.md
       - Inside ZooKeeper:
           - Inside the client: inside-the-client.md
           - LESSON client

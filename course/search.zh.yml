@@ -18,6 +18,7 @@ services: [发布, 订阅, 命名服务, 负载均衡, 集群管理, 心跳检�
 locks: [分布式锁, 排他锁, 共享锁, 羊群效应, Master 选举]
 queues-and-barriers: [分布式队列, FIFO, 屏障, Barrier]
 in-practice: [Java API, Curator]
+testing: [pytest, fixture]
 inside-the-client: [ClientCnxn, SendThread, EventThread, HostProvider, Chroot, Packet]
 wire: [序列化, Jute, 通信协议]
 zookeeper-inside: [请求处理链, 分桶, 会话激活, SessionTracker]
