@@ -108,8 +108,6 @@ def request_word(type: int, record: Any) -> Any:
             return m.Create(
                 path or "", CreateMode(flags), data or b"", "" if acl == OPEN_ACL_UNSAFE else acl_text(acl or ())
             )
-        case SetDataRequest(path, None, version):
-            return m.SetData(path or "", b"", version)
         case SetACLRequest(path, acl, version):
             return m.SetAcl(path or "", acl_text(acl or ()), version)
         case AuthPacket(_, scheme, auth):
@@ -120,7 +118,7 @@ def request_word(type: int, record: Any) -> Any:
             return m.SetWatches(*_values(record))
     for word, (_, kind) in ALIKE.items():
         if isinstance(record, kind):
-            return word(*_values(record))
+            return word(*(b"" if value is None else value for value in _values(record)))  # null data is empty here
     raise NotSimulated(f"the simulator has no word for {OpCode(type).name}")
 
 

@@ -323,7 +323,7 @@ def test_an_unreadable_answer_costs_the_connection_and_its_calls(answer: bytes) 
 
 def test_mistakes_are_refused_before_anything_is_sent(server: Running, tmp_path: Path) -> None:
     async def story(zk: ZooKeeper) -> None:
-        with pytest.raises(ValueError, match="'/a/../b' cannot be a node's path"):
+        with pytest.raises(ValueError, match=r"'/a/\.\./b' cannot be a node's path"):
             zk.get("/a/../b")
         with pytest.raises(TypeError, match="data is bytes"):
             zk.set("/a", "text")  # type: ignore[arg-type]
