@@ -78,7 +78,7 @@ class Exchange:
     def result(self) -> str:
         """What the server answered, in a few words."""
         if self.answer is None:
-            return tr("no answer")
+            return tr("no answer came")
         archive = InputArchive(self.answer)
         error = archive.read_record(ReplyHeader).err
         if self.type == OpCode.exists and error in (Code.OK, Code.NONODE):
