@@ -294,7 +294,9 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     help="Keep data and logs in this folder. Without it, they are deleted when the ensemble ends.",
 )
 @click.option("--trace", type=OutputFile(), help="At the end, write all that happened to this file, for `play`.")
-@click.option("--no-record", is_flag=True, help="Record nothing: writes are faster, but `play --attach` cannot follow.")
+@click.option(
+    "--no-record", is_flag=True, help="Do not record what the servers do. Then `play --attach` cannot follow."
+)
 @own_rules
 @click.option(
     "--log",

@@ -29,6 +29,7 @@ from consensus_lab.zookeeper.serve.faults.reports import (
 __all__ = ["Advanced", "Control", "FaultError"]
 
 FIRST_LOOK, LAST_LOOK = 0.001, 0.02  # seconds between two looks at the servers: at first, and at most
+IMPATIENCE = (1, 2, 4, 8)  # seconds after which servers that do not serve begin anew
 EVERY = object()
 """All clients. None cannot mean that: it is the `client_id` of a kazoo client that is not connected."""
 
@@ -69,7 +70,15 @@ class Control:
         return next((sid for sid in self._majority(states) if states[sid].mode in LEADING), None)
 
     def settle(self) -> None:
-        """Wait until the side with a majority has a leader and serves clients, and no other side does."""
+        """Wait until the side with a majority has a leader and serves clients, and no other side does.
+
+        A fault may leave a server with a leader that leads no more, or with a vote that was lost. It would wait for
+        initLimit, or for up to a minute. That is cut short, but ever more rarely: a slow machine needs its time.
+        """
+        for seconds in IMPATIENCE:
+            if any(self._is_at_rest() for _ in looks(seconds)):
+                return
+            self._ask_all("lose_patience")
         self._wait(self._is_at_rest, "the servers have not agreed on a leader")
 
     def sessions(self) -> list[SessionInfo]:

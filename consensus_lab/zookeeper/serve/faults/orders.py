@@ -40,6 +40,7 @@ class Links(Protocol):
     def leader(self) -> int | None: ...
     def switch(self, switches: Switches) -> None: ...
     def give_up_on(self, silent: Sequence[int]) -> None: ...
+    def lose_patience(self) -> None: ...
 
 
 class Orders:
@@ -198,6 +199,10 @@ class Orders:
     def _give_up_on(self, silent: Sequence[int]) -> None:
         if self._links is not None:
             self._links.give_up_on(silent)
+
+    def _lose_patience(self) -> None:
+        if self._links is not None:
+            self._links.lose_patience()
 
 
 def lines_of(file: int) -> Iterator[bytes]:

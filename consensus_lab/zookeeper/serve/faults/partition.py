@@ -11,8 +11,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address
 from consensus_lab.net.host import Host
-from consensus_lab.protocols.election.messages import Notification, address_of
-from consensus_lab.protocols.zab.messages import State
+from consensus_lab.protocols.election.messages import Notification, NotificationTimeout, address_of
+from consensus_lab.protocols.zab.messages import InitLimit, ReadTimeout, State
 from consensus_lab.zookeeper.serve.ensemble.member import Member
 from consensus_lab.zookeeper.serve.faults.reports import Switches
 
@@ -66,6 +66,13 @@ class PartitionedBus:
         for peer in map(address_of, silent):
             if (connection := self._bus.connection_to(peer)) is not None:
                 connection.hang_up()
+
+    def lose_patience(self) -> None:
+        """If this server does not serve, let the timer fire on which it waits: it votes again, or elects again."""
+        member = self._member
+        if not member.running or member.read_only:
+            timers = {State.LOOKING: NotificationTimeout(), State.LEADING: InitLimit()}
+            member.host.deliver(member.host.me, timers.get(member.process.state, ReadTimeout()))
 
     @property
     def leader(self) -> int | None:

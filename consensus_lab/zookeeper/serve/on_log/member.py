@@ -159,6 +159,9 @@ class LogMember(Standalone):
     def give_up_on(self, silent: Sequence[int]) -> None:
         """Do nothing: only the log's own rules know what to do about a silent server."""
 
+    def lose_patience(self) -> None:
+        """Do nothing, for the same reason."""
+
     # -- to the log ----------------------------------------------------------------------------------------------------
 
     def _submit(self, batch: list[Any]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from random import Random
 
 import pytest
 from kazoo.exceptions import ConnectionLoss
@@ -99,3 +100,18 @@ def test_a_paused_leader_is_replaced_and_follows_afterwards(control: Control) ->
     assert control.leader() in others
     control.resume(old)
     assert control.states()[old].mode == "follower"
+
+
+@pytest.mark.soak
+def test_after_any_faults_the_ensemble_comes_to_rest_with_all_its_writes(control: Control, first_seed: int) -> None:
+    """A server that was paused may elect one that leads no more. Only `lose_patience` gets it out of that here."""
+    dice, written = Random(first_seed), set[str]()
+    for _ in range(150):
+        sid = dice.choice([*control.children, roles(control)[0]])
+        fault = dice.choice([control.partition, control.pause, control.start, control.start, lambda _: control.heal()])
+        fault(sid)
+        if (leader := control.leader()) is not None:
+            with client(control, leader) as zk:
+                assert written <= set(zk.get_children("/"))
+                written.add(zk.create("/written", sequence=True)[1:])
+    assert written
