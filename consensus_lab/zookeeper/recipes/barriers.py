@@ -5,7 +5,19 @@ continue.
 
 from __future__ import annotations
 
-from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again, enter, leave
+from typing import Any
+
+from consensus_lab.zookeeper.client import (
+    ConnectionLoss,
+    EventType,
+    NoNodeError,
+    WatchedEvent,
+    Watcher,
+    ZooKeeper,
+    again,
+    enter,
+    leave,
+)
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_once, delete_once
@@ -52,6 +64,19 @@ class Barrier(Recipe):
         await (barrier.remove() if removes else barrier.wait())
 
 
+class _Ready(Watcher):
+    """Watches for `ready`, and notes whether it was created before this client's node. Events and answers arrive in the
+    order of the writes, so that is the case if the event comes before the `answer` to the client's `create`.
+    """
+
+    answer: Any = None
+    came_first = False
+
+    def fire(self, event: WatchedEvent) -> None:
+        self.came_first = self.came_first or self.answer is None or not self.answer.done()
+        super().fire(event)
+
+
 class DoubleBarrier(Recipe, AsyncOnly):
     """A number of clients begin together and end together: ``async with DoubleBarrier(zk, "/barrier", 3):``.
 
@@ -84,12 +109,6 @@ class DoubleBarrier(Recipe, AsyncOnly):
 
     async def enter(self) -> None:
         """Come in, and wait until all have. If the call is cancelled, this client does not count any more."""
-        self.mine = self.zk.new_name()  # the node of a cancelled call may still exist, and is deleted soon
-        if is_real(self.zk):
-            self.mine = f"{0:0{DIGITS}d}-{self.mine}"
-        if self.rounds:
-            self.mine += f"-round{self.rounds + 1}"  # in the simulator, `new_name` is the same each time
-        self.rounds += 1
         try:
             await self._come_in()
         except BaseException:
@@ -99,14 +118,48 @@ class DoubleBarrier(Recipe, AsyncOnly):
 
     async def _come_in(self) -> None:
         """The watch is set before this client can be counted, so it cannot miss the creation of `ready`."""
-        while await again(self.zk.exists, f"{self.path}/{READY}", watch=(ready := Watcher())):
-            await self._wait_for_last_round()
-        await create_once(self.zk, f"{self.path}/{self.mine}", self.identifier.encode(), ephemeral=True, makepath=True)
+        while True:
+            self._take_new_name()
+            while await again(self.zk.exists, f"{self.path}/{READY}", watch=(ready := _Ready())):
+                await self._wait_for_last_round()
+            if await self._arrives_in_time(ready):
+                break
+            await delete_once(self.zk, f"{self.path}/{self.mine}")
         present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
         if len(present) >= self.clients:
             await create_once(self.zk, f"{self.path}/{READY}")
         else:
             await ready
+
+    def _take_new_name(self) -> None:
+        """The node of a cancelled call may still exist, and is deleted soon."""
+        self.mine = self.zk.new_name()
+        if is_real(self.zk):
+            self.mine = f"{0:0{DIGITS}d}-{self.mine}"
+        elif self.rounds:
+            self.mine += f"-round{self.rounds + 1}"  # in the simulator, `new_name` is the same each time
+        self.rounds += 1
+
+    async def _arrives_in_time(self, ready: _Ready) -> bool:
+        """Create this client's node. False if `ready` was created before it. That happens to a client that replaces a
+        crashed one: the others have counted the old node, and have begun, or even ended, the round without it.
+        """
+        node, data = f"{self.path}/{self.mine}", self.identifier.encode()
+        while True:
+            try:
+                ready.answer = self.zk.create(node, data, ephemeral=True)
+                await ready.answer
+                return not ready.came_first
+            except NoNodeError:
+                ready.answer = None
+                await again(self.zk.ensure_path, self.path)
+            except ConnectionLoss:  # the order of event and answer is lost, too, so the zxids must tell
+                await create_once(self.zk, node, data, ephemeral=True, makepath=True)
+                made = (await again(self.zk.get, node))[1]
+                found = await again(self.zk.exists, f"{self.path}/{READY}", watch=ready)
+                if found:
+                    ready.fire(WatchedEvent(EventType.CREATED, self.zk.client_state, f"{self.path}/{READY}"))
+                return not found or bool(found.czxid >= made.czxid)
 
     async def _wait_for_last_round(self) -> None:
         """Wait for a change in the round before. If all its clients have crashed, nobody else deletes its `ready`."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from typing import overload
+from typing import NoReturn, overload
 
 from consensus_lab.zookeeper.client import (
     ConnectionLoss,
@@ -59,7 +59,15 @@ Do = Callable[[bytes], Awaitable[object]]
 """Works on an element."""
 
 
-class Queue(Recipe):
+class _AnyQueue(Recipe):
+    def __bool__(self) -> bool:
+        return True  # or `if queue:` would ask for its length
+
+    def __len__(self) -> NoReturn:
+        raise TypeError("`len` cannot wait for ZooKeeper: write `await queue.size()`")
+
+
+class Queue(_AnyQueue):
     """``await Queue(zk, "/queue").get()``. With `support_curator` the elements have the names of Curator's
     SimpleDistributedQueue, and no priorities.
     """
@@ -124,7 +132,7 @@ class Queue(Recipe):
         await enter((await queue.get()).decode())
 
 
-class LockingQueue(Recipe):
+class LockingQueue(_AnyQueue):
     """``await queue.work(do)``; or ``value = await queue.get()``, then the work, then ``await queue.consume()``."""
 
     def __init__(self, zk: ZooKeeper, path: str) -> None:
