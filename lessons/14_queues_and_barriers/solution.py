@@ -90,12 +90,13 @@ class MeetingPoint(DoubleBarrier):
     To leave, delete your own node, and wait until no other client's node is left. Only then delete `ready`. If a fast
     client deleted it earlier, a slow client that looks for it would not find it, and would wait for ever.
 
-    This barrier is not fit for a loop. If a fast client enters again while a slow one is still leaving, each waits for
-    the other. And if all clients crash, `ready` stays and lets the next ones pass. The library's `DoubleBarrier` has
-    two more rules, which keep the rounds apart.
+    Two more rules make the barrier fit for a loop. The exercise does not ask for them. A client that leaves also stops
+    waiting when `ready` is gone: then its round is over, and the nodes that it sees are of the next one. And a client
+    that comes first waits for the end of the round before. If all its clients have crashed, it deletes their `ready`.
     """
 
     async def enter(self) -> None:
+        await self.wait_for_end_of_round()
         await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
         ready = Watcher()
         if await again(self.zk.exists, f"{self.path}/ready", watch=ready):
@@ -107,10 +108,15 @@ class MeetingPoint(DoubleBarrier):
 
     async def leave(self) -> None:
         await delete_once(self.zk, f"{self.path}/{self.mine}")
+        await self.wait_for_end_of_round()
+
+    async def wait_for_end_of_round(self) -> None:
         while True:
             changed = Watcher()
             names = await again(self.zk.get_children, self.path, watch=changed)
-            if set(names) <= {"ready"}:
+            if "ready" not in names:
+                return
+            if names == ["ready"]:
                 await delete_once(self.zk, f"{self.path}/ready")
                 return
             await changed
