@@ -8,6 +8,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
+from kazoo.client import KazooClient
 
 from consensus_lab.site.dials.still_listed import run
 from consensus_lab.zookeeper.client import ConnectionLoss
@@ -78,12 +79,18 @@ def test_each_mistake_has_its_own_fatal_outage(program, fatal):
     assert [seconds for seconds in (4, 8, 12) if not run(program, seconds)[-1].listed] == fatal
 
 
-def test_a_large_write_loses_the_connection_and_our_lock_overlooks_curators(tmp_path):
+def test_a_large_write_loses_the_connection_and_kazoos_lock_overlooks_curators(tmp_path):
     async def story(port):
         async with asyncio.timeout(PATIENCE), connect(f"127.0.0.1:{port}") as zk:
             await zk.create("/lock/_c_1-lock-", sequence=True, makepath=True)
-            async with Lock(zk, "/lock"):
-                assert len(await zk.get_children("/lock")) == 2
+            assert not await Lock(zk, "/lock").acquire(blocking=False)
+            kazoo = KazooClient(f"127.0.0.1:{port}")
+            kazoo.start(PATIENCE)
+            try:
+                assert kazoo.Lock("/lock").acquire(blocking=False)
+            finally:
+                kazoo.stop()
+                kazoo.close()
             with pytest.raises(ConnectionLoss):
                 await zk.create("/large", bytes(2_000_000))
 

@@ -1,9 +1,8 @@
-"""Our recipes and kazoo's on one path of one server: each keeps the other out, and reads what the other wrote."""
+"""Our recipes and kazoo's on one path of one server: the middle column of the table in "In practice"."""
 
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 
@@ -24,7 +23,7 @@ from tests.zookeeper.serve.apache import Listener, apache
 
 pytestmark = pytest.mark.long
 
-TURNS = 8
+TURNS = 20
 
 
 @pytest.fixture(params=[server_process, apache], ids=["ours", "Apache's"], scope="module")
@@ -55,40 +54,58 @@ def both(server: Listener, theirs: Callable[[KazooClient], None], ours: Callable
         asyncio.run(play())
 
 
-class Room:
-    """Seen from outside: who is in it, and whether two ever were."""
+@pytest.mark.parametrize(
+    ("ours", "theirs"),
+    [
+        (Lock, "Lock"),
+        (Election, "Election"),
+        (WriteLock, "WriteLock"),
+        (WriteLock, "ReadLock"),
+        (ReadLock, "WriteLock"),
+    ],
+)
+def test_a_lock_held_by_one_library_blocks_the_other(server: Listener, ours: type[Lock], theirs: str) -> None:
+    async def story(zk: ZooKeeper, client: KazooClient) -> None:
+        path = f"/{ours.__name__}-{theirs}"
+        our, their = ours(zk, path, "ours"), getattr(client, theirs)(path, "kazoo")
+        their = getattr(their, "lock", their)  # of an election
+        async with our:
+            assert not await asyncio.to_thread(their.acquire, blocking=False)
+            waiting = asyncio.create_task(asyncio.to_thread(their.acquire))
+            while len(await zk.get_children(path)) < 2:
+                pass
+            assert await asyncio.to_thread(their.contenders) == ["ours", "kazoo"]
+        assert await waiting
+        assert not await our.acquire(blocking=False)
+        await asyncio.gather(our.acquire(), asyncio.to_thread(their.release))
 
-    def __init__(self) -> None:
-        self.turns: list[str] = []
-        self.met = False
-        self._alone = threading.Lock()
-
-    def __call__(self, name: str) -> None:
-        self.met = self.met or not self._alone.acquire(blocking=False)
-        self.turns.append(name)
-        if not self.met:
-            self._alone.release()
+    together(server, story)
 
 
-@pytest.mark.parametrize("kind", [Lock, WriteLock, Election])
-def test_a_lock_held_by_one_library_blocks_the_other(server: Listener, kind: type[Lock]) -> None:
-    room, path = Room(), f"/{kind.__name__}"
+def test_two_clients_meet_round_after_round(server: Listener) -> None:
+    begun = {"ours": 0, "kazoo": 0}
+    ahead = []
+
+    def works(who: str) -> None:
+        begun[who] += 1
+        ahead.append(abs(begun["ours"] - begun["kazoo"]))
 
     def theirs(client: KazooClient) -> None:
-        client.ensure_path(path)
+        barrier = client.DoubleBarrier("/rounds", 2)
         for _ in range(TURNS):
-            with client.Lock(path, "kazoo"):
-                room("kazoo")
+            barrier.enter()
+            works("kazoo")
+            barrier.leave()
 
     async def ours(zk: ZooKeeper) -> None:
-        await zk.ensure_path(path)
+        barrier = DoubleBarrier(zk, "/rounds", 2)
         for _ in range(TURNS):
-            async with kind(zk, path):
-                room("ours")
+            async with barrier:
+                works("ours")
 
     both(server, theirs, ours)
-    assert not room.met
-    assert sorted(room.turns) == ["kazoo"] * TURNS + ["ours"] * TURNS
+    assert begun == {"ours": TURNS, "kazoo": TURNS}
+    assert max(ahead) <= 1
 
 
 def test_a_reader_waits_for_the_other_writer_only(server: Listener) -> None:
@@ -154,7 +171,6 @@ def test_both_libraries_read_the_same_members_and_numbers(server: Listener) -> N
         async with Party(zk, "/party", "ours") as party:
             assert await party.members() == {"kazoo", "ours"}
             assert set(await asyncio.to_thread(list, theirs)) == {"kazoo", "ours"}
-        await zk.create("/total")
         counter = client.Counter("/total")
         assert await Counter(zk, "/total").add(2) == 2
         await asyncio.to_thread(counter.__add__, 5)

@@ -1,0 +1,77 @@
+"""Every recipe keeps its promise in all schedules of repeated use, and the same search refutes a wrong variant of it.
+
+`pytest tests/zookeeper/recipes/test_repeated_use.py --soak -s` searches the larger bounds, and prints their sizes.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from consensus_lab.check import Falsified
+from tests.zookeeper.recipes import trials_of_data as data
+from tests.zookeeper.recipes import trials_of_waiting as waiting
+from tests.zookeeper.recipes.searching import Bound, Trial, search
+
+pytestmark = pytest.mark.long
+
+C1, BOTH = ("c1",), ("c1", "c2")
+ONE_ANSWER = Bound((2, 1), C1, requests=False)
+SMALL: dict[type[Trial], Bound] = {
+    **dict.fromkeys((waiting.Lock, waiting.HerdLock, waiting.SharedLock, waiting.LockBesideCurator), ONE_ANSWER),
+    **dict.fromkeys((waiting.Election, waiting.Barrier, data.Counter, data.Numbers, data.LoadBalancer), ONE_ANSWER),
+    **dict.fromkeys((data.Party, data.Follower, data.Configuration, data.Worker), ONE_ANSWER),
+    data.LockingQueueWithOneElement: ONE_ANSWER,
+    data.Instance: ONE_ANSWER._replace(rounds=(2, 2)),
+    data.Queue: ONE_ANSWER._replace(rounds=(1, 1)),  # c1 calls `put` twice in a round
+    waiting.DoubleBarrierAfterACrash: Bound((2, 2)),
+    waiting.DoubleBarrierBesideKazoo: Bound((2, 2)),
+    waiting.DoubleBarrierOfTheLesson: Bound((2, 2)),
+}
+WITH_AN_EXPIRY = [(trial, Bound((2, 1), expiries=1)) for trial in (waiting.Barrier, data.Numbers, data.Follower)]
+LARGE: list[tuple[type[Trial], Bound]] = []
+
+
+def named(value: Any) -> str:
+    if isinstance(value, Bound):
+        faults = [*(f"{client} unlucky" for client in value.unlucky), *["expiry"] * value.expiries]
+        return ", ".join(["+".join(map(str, value.rounds)), *faults, *["no path"] * (not value.path_exists)])
+    return str(getattr(value, "__name__", value))
+
+
+@pytest.fixture(autouse=True)
+def _keep_counterexamples_out_of_the_tree(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize(("trial", "bound"), [*SMALL.items(), *WITH_AN_EXPIRY], ids=named)
+def test_it_keeps_its_promise(trial: type[Trial], bound: Bound) -> None:
+    assert search(trial(), bound).proved
+
+
+WRONG = [(trial, kind, claim) for trial in SMALL for kind, claim in trial.wrong]
+
+
+@pytest.mark.sample(every=3)
+@pytest.mark.parametrize(("trial", "kind", "claim"), WRONG, ids=named)
+def test_the_same_search_refutes_a_wrong_variant(trial: type[Trial], kind: type, claim: str) -> None:
+    with pytest.raises(Falsified, match=f"^({claim}) "):
+        search(trial(kind), SMALL[trial])
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(("trial", "bound"), LARGE, ids=named)
+def test_it_keeps_its_promise_within_larger_bounds(trial: type[Trial], bound: Bound) -> None:
+    verdict = search(trial(), bound)
+    print(trial.__name__, named(bound), next(line for line in str(verdict).splitlines() if "searched:" in line))
+    assert verdict.proved
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(
+    ("kind", "bound"), [(waiting.WaitsForAllNodes, Bound((2, 2))), (waiting.NeverComesLate, Bound((2, 2), expiries=1))]
+)
+def test_a_double_barrier_that_mixes_up_rounds_hangs(kind: type, bound: Bound) -> None:
+    with pytest.raises(Falsified, match=r"^(DONE|PROMISE) "):
+        search(waiting.DoubleBarrier(kind), bound)
