@@ -10,13 +10,20 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
+from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting
 from consensus_lab.zookeeper.core.snapshot import SnapshotError, read_snapshot
+from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
 from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.quorum.batches import Missed
+from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
+from consensus_lab.zookeeper.serve.ensemble.files import txn_of
 from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.security.jaas import read_users
 from consensus_lab.zookeeper.wire.framing import FrameError, Frames, framed
@@ -30,6 +37,10 @@ REQUESTS = [
     encode(RequestHeader(1, op)) + body
     for op in REQUEST_RECORDS
     for body in (b"", struct.pack(">i", 2) + b"/a" + struct.pack(">i", 0), bytes(20), b"\xff" * 8)
+]
+PACKETS = [
+    encode_packet(REQUEST(1, 2, 1, b"data", (("ip", "127.0.0.1"), ("digest", "a:b")))) + encode_packet(ACK(Zxid(1, 2))),
+    encode_packet(Missed(tuple(map(txn_of, TXNS[:2])))) + encode_packet(PING(Zxid(1, 2), ((7, 4000),))),
 ]
 
 
@@ -91,6 +102,18 @@ def read_log(data: bytes) -> None:
 def read_image(data: bytes) -> None:
     with suppress(SnapshotError):
         read_snapshot(data)
+    with suppress(SnapshotError):
+        load([data[: len(data) // 2], data[len(data) // 2 :]], 0, DataTree())
+
+
+def read_packets(data: bytes) -> None:
+    """In two pieces: nothing may stay behind that the same bytes in one piece would have completed."""
+    whole, in_pieces = PacketReader(1 << 20), PacketReader(1 << 20)
+    with suppress(PeerError):
+        list(whole.feed(data))
+        for piece in (data[: len(data) // 2], data[len(data) // 2 :]):
+            list(in_pieces.feed(piece))
+        assert in_pieces.rest == whole.rest
 
 
 def read_settings(data: bytes) -> None:
@@ -130,6 +153,7 @@ READERS = {
     "txn": Reader(list(TXNS), read_txn),
     "log": Reader([LOG, LOG + bytes(64)], read_log),
     "snapshot": Reader([SNAPSHOT], read_image),
+    "packets": Reader(PACKETS, read_packets),
     "zoo.cfg": Reader([SETTINGS], read_settings),
     "jaas.conf": Reader([PASSWORDS], read_passwords),
     "server": Reader([framed(request) for request in REQUESTS], serve),
