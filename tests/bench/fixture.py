@@ -65,7 +65,7 @@ def beside(folder: Path) -> None:
         )
         rows[f"{name}: first test"] = [f"{their_start:.0f}", f"{start:.0f}", f"{their_start / start:.1f}"]
         rows[f"{name}: further test"] = [f"{their_next:.1f}", f"{next:.1f}", f"{their_next / next:.1f}"]
-    table("with a kazoo client, ms", ["kazoo.testing", "ours", "times as fast"], rows)
+    table("a test with a kazoo client, ms", ["kazoo", "ours", "ratio"], rows)
     print("kazoo.testing sleeps for 2,000 ms when it starts. It gives each test a chroot, and not an empty tree.")
 
 
@@ -75,7 +75,7 @@ def alone(folder: Path) -> None:
         test = f"import pytest\n@pytest.mark.parametrize('n', range(100))\ndef test_it({fixture}, n): pass\n"
         (folder / "test_it.py").write_text(test)
         rows[fixture] = [f"{ms:.1f}" for ms in first_and_further(["-c", TIMED], folder)]
-    table("the fixture alone, ms", ["first test", "further test"], rows)
+    table("a test with only the fixture, ms", ["first", "further"], rows)
 
 
 def first_and_further(arguments: list[str], folder: Path) -> tuple[float, float]:
@@ -105,7 +105,7 @@ def unused(folder: Path) -> None:
             taken.append(1000 * (time.perf_counter() - began))
     without, with_ours = (median(taken) for taken in times.values())
     row = [f"{ms:.0f}" for ms in (without, with_ours, with_ours - without)]
-    table("no fixture is used, ms", ["not installed", "installed", "longer"], {"a run of pytest": row})
+    table("the wheel, unused, ms", ["without", "with it", "longer"], {"a run of pytest": row})
 
 
 def python(arguments: list[str], folder: Path, **variables: str) -> str:

@@ -104,7 +104,9 @@ class Processes:
         for sid, port in self.client_ports.items():
             own = {"dataDir": str(self.home_of(sid) / "data"), "datadir.autocreate": "false"}
             own |= {"clientPortAddress": HOST, "clientPort": str(port)}
-            (self.home_of(sid) / "zoo.cfg").write_bytes(zoo_cfg(self.settings | own | members))
+            file = self.home_of(sid) / "zoo.cfg"
+            file.unlink(missing_ok=True)  # ext4 sends a file that is overwritten to the disk at once, which is slow
+            file.write_bytes(zoo_cfg(self.settings | own | members))
 
     def exit_code(self, sid: int) -> int | None:
         """The exit code of a server that has stopped answering, or None if it hangs."""
