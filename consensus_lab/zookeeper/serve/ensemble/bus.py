@@ -22,6 +22,7 @@ from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.protocols.zab.messages import NEWLEADER, Closed, Connect, Connected
 from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Configuration, Proposed
+from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
@@ -48,6 +49,7 @@ CALL_AGAIN = 0.1  # seconds between attempts, because the leader may not listen 
 REFUSALS = 10  # attempts until the leader counts as down
 PATIENCE = 60.0  # seconds that another server has at least to read some of what waits for it
 INTRODUCE_WITHIN = 5.0  # seconds that a caller has at least to say who it is, if initLimit is shorter
+LEAD_WITHIN = 1.0  # seconds for a follower to hear that a change of the ensemble has made it the leader
 
 IN_OTHERS = frozenset({Activated, Proposed})
 """Messages that Apache's servers send as a part of others: a configuration is in each notification and NEWLEADER."""
@@ -152,11 +154,21 @@ class QuorumBus:
         await self._election.open(self._listening)
 
     async def _admit(self, entrance: Entrance, *, of_observer: bool) -> None:
-        """Check a caller's password, and wait until it has said who it is. Raises PeerError or EOFError."""
+        """Check a caller's password, and wait until it has said who it is. Raises PeerError or EOFError.
+
+        A learner may call before this server knows that it leads. But if this one follows, the caller has counted an
+        old vote, and is sent away to look again. Apache's servers listen only while they lead, to the same effect.
+        """
         await self._links.check(entrance)
         connection = Connection(self, of_observer=of_observer)
         entrance.hand_over(connection)
-        await connection.introduction
+        try:
+            while not (await asyncio.wait([connection.introduction], timeout=LEAD_WITHIN))[0]:
+                if self.follows() and not of_observer:
+                    raise PeerError("this server does not lead")
+            connection.introduction.result()
+        finally:
+            connection.introduction.cancel()  # nobody waits for it any more
 
     async def close(self) -> None:
         """Send all outstanding messages, then close all connections."""

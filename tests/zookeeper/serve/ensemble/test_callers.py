@@ -14,7 +14,7 @@ import pytest
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.notifications import GREETING
-from consensus_lab.zookeeper.serve.ensemble import quorum_port
+from consensus_lab.zookeeper.serve.ensemble import bus, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.network import callers
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
 from consensus_lab.zookeeper.serve.ensemble.network.complaints import Complaints
@@ -36,17 +36,17 @@ async def port_of(folder: Path, name: str, *lines: str) -> AsyncIterator[tuple[E
     """Our server in the role in which this port takes callers, the port's number, and its callers."""
     (masters,) = free_ports(1, ())
     async with playing(folder, 3 if name == "quorum" else 1, f"observerMasterPort={masters}", *lines) as ensemble:
-        bus = ensemble.member.bus
+        ours = ensemble.member.bus
         if name == "quorum":
             await ensemble.vote(1, 3)
-            await until(bus.leads)
-            yield ensemble, ensemble.quorum[3], bus.learners
+            await until(ours.leads)
+            yield ensemble, ensemble.quorum[3], ours.learners
         elif name == "observerMasterPort":
             await lead(await (await ensemble.elect(3)).get(), 1)
-            await until(bus.follows)
-            yield ensemble, masters, bus.observers
+            await until(ours.follows)
+            yield ensemble, masters, ours.observers
         else:
-            yield ensemble, ensemble.election[1], bus._election.callers
+            yield ensemble, ensemble.election[1], ours._election.callers
 
 
 async def call(ensemble: Ensemble, port: int) -> Line:
@@ -160,5 +160,22 @@ def test_a_leader_takes_only_so_many_learners_that_it_does_not_know(
             line.say(m.FOLLOWERINFO(Zxid(0, 0), 102, 0))
             await line.end()
             assert "it is not in the configuration, and 2 such servers are connected already" in caplog.text
+
+    asyncio.run(story())
+
+
+def test_a_follower_sends_away_a_server_that_takes_it_for_the_leader(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """That server has counted an old vote. It would wait for initLimit, while there is a leader that it could join."""
+    monkeypatch.setattr(bus, "LEAD_WITHIN", 0.01)
+
+    async def story() -> None:
+        async with port_of(tmp_path, "observerMasterPort") as (ensemble, _, _):
+            ensemble.member.bus.learners.within = 10_000
+            line = await ensemble.call()
+            line.say(m.FOLLOWERINFO(Zxid(0, 0), 2, 0))
+            await line.end()
+            assert "quorum: closing a connection from 127.0.0.1: this server does not lead" in caplog.text
 
     asyncio.run(story())
