@@ -170,6 +170,8 @@ class Bound(NamedTuple):
     expiries: int = 0
     path_exists: bool = True
     requests: bool = True
+    resets: int = 0
+    """Real connections that break, with reconnection and watches that are set again."""
 
 
 def program(trial: Trial, rounds: tuple[int, ...]) -> Callable[[ZooKeeper], Awaitable[None]]:
@@ -191,7 +193,8 @@ def program(trial: Trial, rounds: tuple[int, ...]) -> Callable[[ZooKeeper], Awai
 
 def cast_of(trial: Trial, bound: Bound) -> Cast:
     nodes = trial.nodes if bound.path_exists else ()
-    made = cast(len(bound.rounds), recipe=program(trial, bound.rounds), nodes=nodes, expiries=bound.expiries, bare=True)
+    recipe = program(trial, bound.rounds)
+    made = cast(len(bound.rounds), recipe=recipe, nodes=nodes, expiries=bound.expiries, bare=not bound.resets)
     processes = dict(made.processes)
     for name in bound.unlucky:
         given = {field.name: getattr(processes[name], field.name) for field in fields(processes[name])}
@@ -214,4 +217,6 @@ def search(trial: Trial, bound: Bound, **limits: Any) -> Verdict:
     def result(view: View) -> str | None:
         return f"the nodes are {Seen(view).below('/')}" if view.at_rest and not trial.at_last(Seen(view)) else None
 
+    if bound.resets:
+        limits |= {"resets": bound.resets, "timeouts": 0}
     return explore(cast_of(trial, bound), **limits).always(claims.alone, claims.no_error, promise, done, result)

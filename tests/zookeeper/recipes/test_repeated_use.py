@@ -22,7 +22,7 @@ SMALL: dict[type[Trial], Bound] = {
     **dict.fromkeys((waiting.Lock, waiting.HerdLock, waiting.SharedLock, waiting.LockBesideCurator), ONE_ANSWER),
     **dict.fromkeys((waiting.Election, waiting.Barrier, data.Counter, data.Numbers, data.LoadBalancer), ONE_ANSWER),
     **dict.fromkeys((data.Party, data.Follower, data.Configuration, data.Worker), ONE_ANSWER),
-    data.LockingQueueWithOneElement: ONE_ANSWER,
+    **dict.fromkeys((data.LockingQueueWithOneElement, data.ReplacedWorker, data.Reader), ONE_ANSWER),
     data.Instance: ONE_ANSWER._replace(rounds=(2, 2)),
     data.Queue: ONE_ANSWER._replace(rounds=(1, 1)),  # c1 calls `put` twice in a round
     waiting.DoubleBarrierAfterACrash: Bound((2, 2)),
@@ -30,12 +30,40 @@ SMALL: dict[type[Trial], Bound] = {
     waiting.DoubleBarrierOfTheLesson: Bound((2, 2)),
 }
 WITH_AN_EXPIRY = [(trial, Bound((2, 1), expiries=1)) for trial in (waiting.Barrier, data.Numbers, data.Follower)]
-LARGE: list[tuple[type[Trial], Bound]] = []
+TWO_ROUNDS = (
+    *(waiting.Lock, waiting.HerdLock, waiting.SharedLock, waiting.LockBesideCurator, waiting.Election),
+    *(waiting.DoubleBarrier, data.Counter, data.Party, data.Instance, data.Worker, data.ReplacedWorker),
+)
+THREE_ROUNDS = (data.Numbers, data.Follower, data.Configuration)
+NEED_THEIR_NODES = (waiting.Barrier, data.LoadBalancer, data.LockingQueueWithOneElement, data.Reader)
+LARGE: list[tuple[type[Trial], Bound]] = [
+    *((trial, Bound((2, 2), BOTH, path_exists=False)) for trial in TWO_ROUNDS),
+    *((trial, Bound((3, 2), BOTH, path_exists=False)) for trial in THREE_ROUNDS),
+    *((trial, Bound((2, 2), BOTH)) for trial in NEED_THEIR_NODES),
+    *((trial, Bound((2, 2), expiries=1)) for trial in (*TWO_ROUNDS, *NEED_THEIR_NODES)),
+    *((trial, Bound((3, 2), expiries=1)) for trial in THREE_ROUNDS),
+    (waiting.DoubleBarrier, Bound((1, 1), resets=1)),
+    (waiting.DoubleBarrierOfThree, Bound((2, 2, 2))),
+    (waiting.DoubleBarrierBesideKazoo, Bound((3, 3), path_exists=False)),
+    (waiting.DoubleBarrierOfTheLesson, Bound((2, 2), C1)),
+    (waiting.DoubleBarrierOfTheLesson, Bound((2, 2), expiries=1)),
+    (waiting.LockBesideCurator, Bound((1, 1, 1))),
+    (waiting.SharedLock, Bound((2, 1, 1))),
+    (waiting.Lock, Bound((2, 1), C1, expiries=1)),
+    (data.Counter, Bound((2, 1), C1, expiries=1)),
+    (data.Configuration, Bound((2, 1, 1))),
+    (data.Queue, Bound((2, 1), C1, path_exists=False)),
+    (data.Queue, Bound((2, 1), expiries=1)),
+    (data.Queue, Bound((1, 1), BOTH)),
+    (data.LockingQueue, Bound((1, 1), C1)),
+    (data.LockingQueue, Bound((1, 1), expiries=1)),
+]
 
 
 def named(value: Any) -> str:
     if isinstance(value, Bound):
         faults = [*(f"{client} unlucky" for client in value.unlucky), *["expiry"] * value.expiries]
+        faults += ["reset"] * value.resets
         return ", ".join(["+".join(map(str, value.rounds)), *faults, *["no path"] * (not value.path_exists)])
     return str(getattr(value, "__name__", value))
 

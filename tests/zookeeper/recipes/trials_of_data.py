@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from consensus_lab.zookeeper.client import BadVersionError, Watcher, ZooKeeper, again, enter, leave
-from consensus_lab.zookeeper.recipes import configuration, coordination, membership, naming, queues, services
+from consensus_lab.zookeeper.recipes import configuration, coordination, membership, naming, queues, reading, services
 from consensus_lab.zookeeper.recipes.basics import children_of, data_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
 from tests.zookeeper.recipes.searching import EXPIRED, Seen, Trial, note, who
@@ -313,3 +313,52 @@ class Worker(Trial):
         commands = len(seen.below("/p/"))
         all_done = all(set(seen.notes("did", client)) == set(range(commands)) for client in seen.waiting)
         return all_done and 0 <= commands - len(seen.notes("gave")) <= seen.expiries
+
+
+class NotesBlindly(coordination.Worker):
+    async def note(self, done: int) -> None:
+        await create_once(self.zk, self.mine, b"%d" % done, makepath=True)
+        await again(self.zk.set, self.mine, b"%d" % done)
+
+
+class ReplacedWorker(Trial):
+    """All clients are the same worker. Its progress never goes back."""
+
+    kind = coordination.Worker
+    wrong = ((NotesBlindly, "PROMISE"),)
+
+    def make(self, zk: ZooKeeper) -> Any:
+        return self.kind(zk, "/commands", "/p", "worker")
+
+    async def round(self, zk: ZooKeeper, recipe: Any, turn: int) -> None:
+        await recipe.note(turn)
+        note(zk, "noted", turn)
+
+    def always(self, seen: Seen) -> bool:
+        return int(seen.below("/p/").get("/p/worker", -1)) >= max(seen.notes("noted"), default=-1)
+
+    def at_last(self, seen: Seen) -> bool:
+        return list(seen.below("/p/")) == ["/p/worker"]
+
+
+class RemembersItsAnswer(reading.Reader):
+    known = b""
+
+    async def recent(self) -> bytes:
+        self.known = self.known or await super().recent()
+        return self.known
+
+
+class Reader(Trial):
+    """Each client writes to a node of its own, and reads it. There is one server here, so none is behind."""
+
+    kind = reading.Reader
+    wrong = ((RemembersItsAnswer, "NO-ERROR"),)
+    nodes = ("/p", "/p/c1", "/p/c2")
+
+    def make(self, zk: ZooKeeper) -> Any:
+        return self.kind(zk, f"/p/{who(zk)}")
+
+    async def round(self, zk: ZooKeeper, recipe: Any, turn: int) -> None:
+        await again(zk.set, recipe.path, data := b"%d" % turn)
+        assert [await recipe.recent(), await recipe.certain()] == [data, data], "it read old data"
