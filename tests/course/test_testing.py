@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS
 from consensus_lab.zookeeper.testing import Ensemble, LostAnswerError, Server, server
-from tests.conftest import missing, needs
+from tests.conftest import REPO, missing, needs
 from tests.course.printed_examples import both
 from tests.zookeeper.serve.apache import JAR, JARS
 
@@ -59,6 +59,16 @@ def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
         lines = [re.escape(line).replace(r"\.\.\.", ".*") for line in shown.splitlines()]
         between = "\n" if code.count("def test_") == 1 else "\n(?:.*\n)*"
         assert re.search(f"^{between.join(lines)}$", real, re.M), real
+
+
+@pytest.mark.long
+def test_the_example_of_the_readme_finds_the_counter_that_counts_twice():
+    [code] = re.findall(r"```python\n(.*?)```", (REPO / "README.md").read_text("utf-8"), re.S)
+    names = {}
+    exec(code, names)
+    with server() as zookeeper, pytest.raises(LostAnswerError, match="asks to write '1' into /visits") as raised:
+        names["test_a_visit_counts_once"](zookeeper)
+    assert [case.outcome() for case in raised.value.tried.failures] == ["wrong result"]
 
 
 @pytest.mark.long
