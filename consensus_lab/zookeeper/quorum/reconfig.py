@@ -7,13 +7,13 @@ PrepRequestProcessor.java, OpCode.reconfig.)
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.protocols.zab.messages import ZERO, State, Txn, Zxid
+from consensus_lab.protocols.zab.messages import ZERO, Notification, State, Txn, Zxid
 from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
 from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
 from consensus_lab.zookeeper.core.txns import decode_txn
@@ -131,6 +131,21 @@ class ReconfigBatchPeer(ReconfigPeer, BatchPeer):
             for txn in txns:
                 if txn.body[TYPE] == RECONFIG:
                     self.see(self.configuration_in(txn), ctx)
+
+    def is_established(self, heard: Notification, votes: Mapping[Address, Notification], ctx: Context) -> bool:
+        """Also join a leader of a later epoch than the proposed configuration, with a quorum of the active one alone.
+
+        The others may never have heard of that proposal, and then the servers that it adds never vote. This server
+        would look for ever, as Apache's does. To follow is always safe: the leader has counted its own quorum, and its
+        NEWLEADER says what has become of the proposal.
+        """
+        if super().is_established(heard, votes, ctx):
+            return True
+        if self.configuration is None or self.proposed is None or heard.vote.sid == self.sid:
+            return False
+        is_later = heard.vote.peer_epoch > zxid_of(self.proposed.version).epoch
+        has_quorum = self.configuration.quorum.reached(self.supporters(heard, votes))
+        return is_later and has_quorum and self.check_leader(heard, votes, ctx)
 
     def propose_batch(self, prepared: Prepared, ctx: Context) -> None:
         self.see_any(prepared.txns, ctx)

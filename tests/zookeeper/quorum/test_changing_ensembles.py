@@ -16,6 +16,8 @@ from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import CALM, STORMY
 from consensus_lab.sim.pickers import Seeded, steps_of
+from consensus_lab.zookeeper.quorum.membership import read_membership
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.simulation.whole_servers import Says, line_of, whole_ensemble
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import decode, encode
@@ -25,6 +27,7 @@ from tests.protocols.zab.running import checked, mended, said, settle
 from tests.protocols.zab.running import told as tell
 from tests.zookeeper.quorum.clients import Client
 from tests.zookeeper.quorum.storms import ROUGH, check_promises, is_done, play, told
+from tests.zookeeper.quorum.test_handshake import news_of
 
 REFUSALS = {Code.RECONFIGINPROGRESS, Code.NEWCONFIGNOQUORUM, Code.BADARGUMENTS}
 SERVERS = ("n1", "n2", "n3", "n4")
@@ -97,3 +100,17 @@ def test_a_restart_remembers_a_proposal_that_is_later_than_the_active_configurat
 @pytest.mark.long
 def test_members_change_in_storms() -> None:
     assert storm_of_changes(1, 120).changes
+
+
+def test_a_change_that_was_never_committed_does_not_keep_a_server_from_the_next_leader() -> None:
+    """It has logged that server 4 shall vote. The others never heard of that, and go on with two votes of three."""
+    peer = whole_ensemble(4, changing=True, observers=("n4",)).fresh("n1")
+    assert isinstance(peer, QuorumPeer)
+    assert peer.configuration is not None
+    four = read_membership(line_of(f"n{sid}", observes=False) for sid in range(1, 5))
+    peer.use(peer.configuration, four.as_of(Zxid(1, 17)))
+    tell(peer, Start(), "n1")
+    news_of(peer, 1)
+    assert peer.state is State.LOOKING, "in its own epoch the change may still be committed"
+    news_of(peer, 2)
+    assert peer.leader == "n3"
