@@ -42,7 +42,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
     faults = [step.choice for step in shown if step.choice.fault or content_of(step.choice) is None]
     lost = [choice for choice in faults if isinstance(choice, Drop)]
     deliveries = tuple(_delivery(step) for step in shown if isinstance(step.choice, Deliver | Fire | Submit))
-    told = [_faults([fault for fault in faults if not isinstance(fault, Drop)])]
+    told = [of_faults([fault for fault in faults if not isinstance(fault, Drop)])]
     if deliveries and not told[0]:
         event = _event(deliveries, before, after, one.kind if one.is_phase else "")
         if one.kind == LATE and len({type(each.message) for each in deliveries}) > 1:
@@ -145,7 +145,7 @@ def _losses(lost: Sequence[Drop]) -> str:
     return tr("{what} never reaches {who}.", what=what, who=who)
 
 
-def _faults(faults: Sequence[Choice]) -> str:
+def of_faults(faults: Sequence[Choice]) -> str:
     """The faults of one round, which are of one kind."""
     if not faults:
         return ""

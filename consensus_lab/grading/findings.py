@@ -63,6 +63,7 @@ class Finding:
     step: int | None = None  # the step that failed; None: the last one
     printed: Mapping[int, str] = field(default_factory=dict)  # by the number of the step
     raised: RuleFailed | None = None  # what happened in the step after `steps`
+    grader: str = ""  # the client of ZooKeeper that does not run the student's recipe, but disturbs it
 
     def refute(self) -> NoReturn:
         """Keep the trace, and raise with the whole message."""
@@ -95,7 +96,12 @@ class Finding:
         yield self._look(difference)
 
     def _trail(self) -> Iterator[str]:
-        return trail(self.steps)
+        """ZooKeeper's steps are mostly disks, pings and answers on their way, so its runs are told in sentences."""
+        if self.cast.protocol != "zookeeper" or self.kind is NotWritten:
+            return trail(self.steps)
+        from consensus_lab.grading.zookeeper_run import told_run  # the other lessons need not load ZooKeeper
+
+        return told_run(World.of(self.cast), self.steps, self.grader)
 
     def _has_begun(self) -> bool:
         """Whether there is a world to look at: not when a rule raised as the nodes were switched on."""

@@ -109,7 +109,8 @@ def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | Non
         replay.play(game.run, last=not is_final(error))
     how = tr("The smallest case that the adversary found, as a run:")
     kind = NeverEnds if is_final(error) else Refuted
-    told = _Told(headline, how, played, Seeded(1), tuple(replay.steps), kind, printed=printed.text)
+    steps = tuple(replay.steps)
+    told = _Told(headline, how, played, Seeded(1), steps, kind, printed=printed.text, grader=game.run.other)
     (told.retold(retell(game, replay)) if retell and replay.steps else told).refute()
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, Disconnected
@@ -48,7 +48,7 @@ def say(event: Event) -> str | None:
         *_of_store(event),
         *_of_requests(event, calls, first),
         *_of_server(moments[first:]),
-        *_of_clients(event, {call.client for call in calls if call.place >= first}),
+        *of_clients(event, {call.client for call in calls if call.place >= first}),
     ] or [*_of_arrivals(event)]
     if not clauses:
         return None
@@ -122,13 +122,17 @@ def _of_server(moments: list[Moment]) -> Iterator[str]:
         yield tr("the server takes a snapshot")
 
 
-def _of_clients(event: Event, served: set[Address]) -> Iterator[str]:
-    """What has changed for the clients. The sentences about those that were `served` say already that they connect."""
+def of_clients(event: Event, served: set[Address], unsaid: Collection[str] = ()) -> Iterator[str]:
+    """What has changed for the clients. The sentences about those that were `served` say already that they connect.
+
+    `unsaid` has the kinds of change, such as "finished", that the caller tells in its own way.
+    """
     changes: dict[str, list[Address]] = {}
     for name in client_names(event.after):
         if name in event.before.processes and name in event.after.processes:
             for change in (*_of_connection(event, name, name in served), *_of_recipe(event, name)):
-                changes.setdefault(change, []).append(name)
+                if change not in unsaid:
+                    changes.setdefault(change, []).append(name)
     for change, names in changes.items():
         who = Names(names)
         yield {

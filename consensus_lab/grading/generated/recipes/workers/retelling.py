@@ -6,7 +6,7 @@ a fault long before, or a read without a watch.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from enum import IntEnum
 from typing import Any, NamedTuple
 
@@ -14,17 +14,15 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.grading.generated.recipes.game import Game
 from consensus_lab.grading.generated.recipes.promise import Broken
 from consensus_lab.grading.generated.recipes.report import Replay, Retold
-from consensus_lab.grading.generated.recipes.run import METHODS, READS, WRITES, Run
+from consensus_lab.grading.generated.recipes.run import READS, WRITES, Run
 from consensus_lab.grading.generated.recipes.workers.host import COUNT, MASTER, Began, Chose, process_of
 from consensus_lab.grading.generated.recipes.workers.promises import LEDGERS
-from consensus_lab.kernel import Send
+from consensus_lab.grading.zookeeper_run import changes, fault_in, paths_of, request_in, watches_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, World, WorldStep
 from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.board.reading import server_of
-from consensus_lab.zookeeper.simulation.board.words import quoted, reason
 
-MOST_LINES, LAST_REQUESTS, MOST_NAMES = 20, 5, 4
+MOST_LINES, LAST_REQUESTS = 20, 5
 
 
 class Kind(IntEnum):
@@ -55,7 +53,7 @@ def retold(game: Game, replay: Replay) -> Retold:
     chosen = _about_the_count(lines) if is_of_count else _most_telling(lines)
     chosen.sort(key=lambda line: (rounds[line.step], lines.index(line)))
     told = [f"{rounds[line.step]:>4}. {line.text}" for line in chosen]
-    watches = [] if is_of_count else list(_watches(game.run, replay.world))
+    watches = [] if is_of_count else [f"    {watches_of(client, replay.world)}" for client in sorted(game.run.latest)]
     how = tr("What matters in this run, numbered as the board's {count} rounds:", count=deck.last)
     return Retold(how, [*told, *([tr("At the end:"), *watches] if watches else [])], rounds)
 
@@ -85,7 +83,7 @@ def _of_steps(run: Run, replay: Replay) -> Iterator[Line]:
     for number, step in enumerate(replay.steps):
         match step.choice:
             case Crash() | Reset() | Fire(timer=m.Expire()):
-                yield Line(number, Kind.FAULT, f"✗ {_fault(before, step)}")
+                yield Line(number, Kind.FAULT, f"✗ {fault_in(before, step)}")
             case Submit(to=client, request=m.Call(method=role)):
                 starts = "the master {client} starts" if role == MASTER else "the worker {client} starts"
                 yield Line(number, Kind.START, tr(starts, client=client))
@@ -99,68 +97,10 @@ def _of_steps(run: Run, replay: Replay) -> Iterator[Line]:
         before = step.world
 
 
-def _fault(before: World, step: WorldStep) -> str:
-    choice: Any = step.choice
-    if isinstance(choice, Crash):
-        return tr("{client} crashes", client=choice.actor)
-    if isinstance(choice, Fire):
-        expired: Any = choice.timer
-        client = server_of(before).sessions[expired.session - 1][0]
-        ended = tr("the session of {client} expires", client=client)
-        return tr("; ").join([ended, *_changes(before, step.world).values()])
-    lost = [each for each in before.network.flight if each not in step.world.network.flight]
-    for each in lost:
-        if isinstance(each.message, m.Reply | m.Refused):
-            return tr("{client} loses its connection, and the answer to its last request", client=each.to)
-        if method := METHODS.get(type(each.message)):
-            return tr("{client}'s {request} is lost on its way", client=each.sender, request=method)
-    return tr("{client} loses its connection", client=choice.sender)
-
-
 def _of_request(number: int, client: str, request: Any, before: World, step: WorldStep) -> Line:
-    sent = [effect.message for effect in step.asked if isinstance(effect, Send) and effect.to == client]
-    answer = next((each for each in sent if isinstance(each, m.Reply | m.Refused)), None)
-    paths = tuple(each.path for each in getattr(request, "writes", (request,))) or ("/",)
-    if isinstance(request, WRITES) and (changes := _changes(before, step.world)):
-        text = tr("{client} writes: {changes}", client=client, changes=tr(", ").join(changes.values()))
-        return Line(number, Kind.WRITE, text, client, (*paths, *changes))
-    if isinstance(request, READS) and answer is not None:
-        return Line(number, Kind.READ, _read(client, request, answer), client, paths)
-    named = {"client": client, "request": METHODS[type(request)], "paths": _listed(paths)}
-    text = tr("{client}'s {request} on {paths} changes nothing", **named)
-    if isinstance(answer, m.Refused):
-        text = tr("{client}'s {request} on {paths} is refused, because {why}", why=reason(answer.error), **named)
-    return Line(number, Kind.READ, text, client, paths)
-
-
-def _read(client: str, request: Any, answer: m.Reply | m.Refused) -> str:
-    named, is_found = {"client": client, "path": request.path}, isinstance(answer, m.Reply)
-    if not isinstance(answer, m.Reply):
-        did = tr("{client} finds no {path}", **named)
-    elif isinstance(request, m.GetChildren):
-        did = tr("{client} lists {path}: {names}", names=_listed(sorted(answer.value)) or tr("none"), **named)
-    elif isinstance(request, m.GetData):
-        data, stat = answer.value
-        did = tr(
-            "{client} reads {data} in {path} (version {version})", data=quoted(data), version=stat.version, **named
-        )
-    else:
-        did = tr("{client} finds that {path} exists", **named)
-    watches = request.watch and (is_found or isinstance(request, m.Exists))
-    return tr("{did}, with a watch", did=did) if watches else did
-
-
-def _changes(before: World, after: World) -> dict[str, str]:
-    """What a step has done to the tree, by path."""
-    old, new = ({node.path: node for node in server_of(world).nodes} for world in (before, after))
-    changes = {}
-    for path, node in new.items():
-        if path not in old:
-            made = "{path} is created with {data}" if node.data else "{path} is created"
-            changes[path] = tr(made, path=path, data=quoted(node.data))
-        elif (node.data, node.version) != (old[path].data, old[path].version):
-            changes[path] = tr("{path} becomes {data}", path=path, data=quoted(node.data))
-    return changes | {path: tr("{path} is deleted", path=path) for path in old if path not in new}
+    changed = changes(before, step.world)
+    kind = Kind.WRITE if changed else Kind.READ
+    return Line(number, kind, request_in(before, step, client), client, (*paths_of(request), *changed))
 
 
 def _of_notes(run: Run, replay: Replay) -> Iterator[Line]:
@@ -177,16 +117,3 @@ def _of_notes(run: Run, replay: Replay) -> Iterator[Line]:
             text = tr("{client}'s do for {task} returns", **named)
         steps = range(replay.ends[logged - 1])
         yield Line(max((at for at in steps if replay.steps[at].choice.actor == client), default=0), Kind.WORK, text)
-
-
-def _watches(run: Run, end: World) -> Iterator[str]:
-    """What could still wake each process."""
-    server = server_of(end)
-    for client in sorted(run.latest):
-        paths = sorted({path for path, by in (*server.data_watches, *server.child_watches) if by == client})
-        said = "{client} has a watch on {paths}" if paths else "{client} has no watch"
-        yield "    " + tr(said, client=client, paths=_listed(paths))
-
-
-def _listed(names: Sequence[str]) -> str:
-    return tr(", ").join([*names[:MOST_NAMES], *["…"] * (len(names) > MOST_NAMES)])

@@ -1,0 +1,242 @@
+"""Tells a failing run of ZooKeeper in sentences: who asked what, what was answered, which fault struck, and the end.
+
+One request takes three or four steps of the simulator, and only one of them matters: that in which the server carries
+it out. So a request gets one line, with its answer, and disks, pings and timers get none. The board's sentence for a
+whole round would not do. It joins the requests of several clients, and their order is often the cause of a failure.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from consensus_lab.board.sentences import of_faults
+from consensus_lab.grading.generated.recipes.run import METHODS, READS, WRITES, brief
+from consensus_lab.kernel import Decide, Disconnected, Send
+from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.picture import Event, Names
+from consensus_lab.language.sentences import tr
+from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, Sync, World, WorldStep
+from consensus_lab.sim.step_sentences import opening
+from consensus_lab.zookeeper.simulation import messages as m
+from consensus_lab.zookeeper.simulation.board.reading import client_names, now, server_of
+from consensus_lab.zookeeper.simulation.board.sentences import of_clients
+from consensus_lab.zookeeper.simulation.board.words import error_of, quoted, reason
+from consensus_lab.zookeeper.simulation.cast import SERVER
+
+LAST_LINES, EARLIER_CAUSES, MOST_NODES, MOST_NAMES = 12, 6, 6, 4
+TOLD_ON_ARRIVAL = (m.Event, m.Written, m.AddWatch, m.SetWatches, m.Auth, m.SetAcl, m.GetAcl, m.Sync, m.CloseSession)
+
+
+class Line(NamedTuple):
+    step: int  # from 1, as in the trace
+    text: str
+    is_cause: bool  # a fault or a call: it is told even if it was long before the end
+    seconds: float
+
+
+def told_run(start: World, steps: Sequence[WorldStep], grader: str = "") -> Iterator[str]:
+    """The lines of a report. `grader` is the client that does not run the student's code, if there is one."""
+    lines = _without_repetitions(list(_lines(start, steps, grader)))
+    earlier = max(0, len(lines) - LAST_LINES)
+    causes = [at for at in range(earlier) if lines[at].is_cause][-EARLIER_CAUSES:]
+    shown = range(len(lines)) if earlier <= EARLIER_CAUSES else [*causes, *range(earlier, len(lines))]
+    previous, seconds = -1, now(start)
+    for at in shown:
+        if at > previous + 1:
+            yield "      " + tr("({count} more things happen)", count=at - previous - 1)
+        else:
+            yield from _pause(lines[at].seconds - seconds)
+        yield f"{lines[at].step:>4}. {lines[at].text}"
+        previous, seconds = at, lines[at].seconds
+    if steps:
+        yield from _pause(now(steps[-1].world) - seconds)
+        yield from _the_end(steps[-1].world)
+
+
+def _pause(seconds: float) -> Iterator[str]:
+    if seconds >= 1:
+        yield "      " + tr("({seconds} s pass)", seconds=round(seconds))
+
+
+def _without_repetitions(lines: list[Line]) -> list[Line]:
+    """A recipe that polls sends the same request hundreds of times."""
+    runs = (list(same) for _, same in groupby(lines, key=lambda line: line.text))
+    return [
+        same[0]._replace(text=tr("{what} ({count} times)", what=same[0].text, count=len(same))) if same[1:] else same[0]
+        for same in runs
+    ]
+
+
+def _lines(start: World, steps: Sequence[WorldStep], grader: str) -> Iterator[Line]:
+    before = start
+    for number, step in enumerate(steps, 1):
+        choice = step.choice
+        if fault := fault_in(before, step):
+            clauses = [f"✗ {fault}"]
+        elif isinstance(choice, Submit):
+            clauses = [*_of_command(choice, steps[number:], start.cast.parameters.get("caller"))]
+        else:
+            clauses = [*_of_arrival(before, step, grader)]
+        is_cause = bool(clauses) and not isinstance(choice, Deliver)
+        if clauses := [*clauses, *_for_the_client(before, step)]:
+            yield Line(number, tr("; ").join(clauses), is_cause, now(step.world))
+        before = step.world
+
+
+def _of_command(command: Submit, later: Sequence[WorldStep], caller: object) -> Iterator[str]:
+    """A request is told when it reaches the server, and here only if it never does."""
+    word: Any = command.request
+    if isinstance(word, m.Call):
+        # A caller with a method of this name passes other values on to the recipe, such as a callback.
+        given = "…" if word.given and hasattr(caller, word.method) else ", ".join(map(brief, word.given))
+        yield tr("{client} calls {call}", client=command.to, call=f"{word.method}({given})")
+    elif isinstance(word, m.Age):
+        yield tr("{path} gets a past: its versions rise by {count}", path=word.path, count=word.by)
+    elif isinstance(word, m.Write):
+        yield tr("a write with the number {token} arrives", token=word.token)
+    elif not any(step.choice == Deliver(command.to, SERVER, word) for step in later):
+        yield word.arrival(command.to, SERVER) if hasattr(word, "arrival") else opening(command, message_text)
+
+
+def _of_arrival(before: World, step: WorldStep, grader: str) -> Iterator[str]:
+    choice = step.choice
+    if not isinstance(choice, Deliver):
+        if not isinstance(choice, Fire | Sync):  # a fault, or its end
+            said = of_faults([choice]).rstrip(".。")
+            yield "✗ " * choice.fault + said[0].lower() + said[1:]
+        return
+    word: Any = choice.message
+    if isinstance(word, READS + WRITES):
+        who = tr("the grader ({client})", client=grader) if choice.sender == grader else choice.sender
+        yield request_in(before, step, who)
+    elif isinstance(word, (*TOLD_ON_ARRIVAL, m.Write)):
+        yield word.arrival(choice.sender, choice.to)
+        yield from changes(before, step.world).values()
+
+
+def _for_the_client(before: World, step: WorldStep) -> Iterator[str]:
+    """What a step means for the client that takes it: its connection, its lock, and the end of its call."""
+    client = step.choice.actor
+    if client in (None, SERVER):
+        return
+    is_told = isinstance(getattr(step.choice, "message", None), Disconnected)  # by the line of the fault
+    event = Event(None, Names(()), Names(()), (), before, step.world)
+    yield from of_clients(event, set(), ("finished", "failed", *["lost"] * is_told))
+    for effect in step.asked:
+        if isinstance(effect, Decide) and isinstance(effect.value, m.Ended):
+            yield f"{client} {effect.value.announcement()}"
+
+
+def _the_end(end: World) -> Iterator[str]:
+    """The nodes, and what could wake each client that waits. Empty nodes with children go without saying."""
+    server, said = server_of(end), []
+    parents = {node.path.rpartition("/")[0] for node in server.nodes}
+    nodes = [node for node in server.nodes if node.data or node.path not in parents]
+    for node in nodes[:MOST_NODES]:
+        owner = server.sessions[node.owner - 1][0] if node.owner else ""
+        kind = tr("{path} is an ephemeral node of {client}", path=node.path, client=owner) if node.owner else ""
+        kind = kind or tr("{path} is a persistent node", path=node.path)
+        said.append(tr("{node}, and holds {data}", node=kind, data=quoted(node.data)) if node.data else kind)
+    if len(nodes) > MOST_NODES:
+        said.append(tr("there are {count} more nodes", count=len(nodes) - MOST_NODES))
+    for name in client_names(end):
+        view = getattr(end.processes.get(name), "view", None)
+        if view and view.lines and not (view.ended or view.pending or view.outgoing or view.holds):
+            said.append(tr("{watches}, and still waits", watches=watches_of(name, end)))
+    if said:
+        yield tr("At the end:")
+        yield from (f"    {line}" for line in said)
+
+
+# -- sentences that the project of the workers uses, too -------------------------------------------------------------
+
+
+def fault_in(before: World, step: WorldStep) -> str:
+    """A crash, a broken connection with what was on it, or the end of a session. Empty for all other steps."""
+    choice = step.choice
+    if isinstance(choice, Crash):
+        return tr("{client} crashes", client=choice.actor)
+    if isinstance(choice, Reset):
+        return _broken_connection(before, step.world, choice.to if choice.sender == SERVER else choice.sender)
+    if not isinstance(choice, Fire) or choice.actor != SERVER:
+        return ""
+    sessions = zip(server_of(before).sessions, server_of(step.world).sessions, strict=False)
+    ended = [tr("the session of {client} expires", client=name) for (name, was), (_, lives) in sessions if was > lives]
+    return tr("; ").join([*ended, *changes(before, step.world).values()]) if ended else ""
+
+
+def _broken_connection(before: World, after: World, client: str) -> str:
+    for lost in (each for each in before.network.flight if each not in after.network.flight):
+        if isinstance(lost.message, m.Reply | m.Refused):
+            return tr("{client} loses its connection, and the answer to its last request", client=lost.to)
+        if method := METHODS.get(type(lost.message)):
+            return tr("{client}'s {request} is lost on its way", client=lost.sender, request=method)
+    return tr("{client} loses its connection", client=client)
+
+
+def request_in(before: World, step: WorldStep, who: str) -> str:
+    """The read or write that reaches the server in this step, with its result. `who` is the name of its sender."""
+    choice: Any = step.choice
+    request = choice.message
+    sent = [effect.message for effect in step.asked if isinstance(effect, Send) and effect.to == choice.sender]
+    answer = next((each for each in sent if isinstance(each, m.Reply | m.Refused)), None)
+    if isinstance(request, WRITES) and (changed := changes(before, step.world)):
+        return tr("{client} writes: {changes}", client=who, changes=tr(", ").join(changed.values()))
+    if answer is None:
+        return tr("{asks}, and has no answer yet", asks=request.arrival(who, SERVER))
+    error = error_of(answer, is_multi=isinstance(request, m.Multi))
+    if isinstance(request, READS) and error in ("", "NONODE"):
+        return _read(who, request, answer)
+    named = {"client": who, "request": METHODS[type(request)], "paths": _listed(paths_of(request))}
+    if error:
+        return tr("{client}'s {request} on {paths} is refused, because {why}", why=reason(error), **named)
+    return tr("{client}'s {request} on {paths} changes nothing", **named)
+
+
+def paths_of(request: Any) -> tuple[str, ...]:
+    """The path of a request, or those of all writes in a transaction."""
+    return tuple(each.path for each in getattr(request, "writes", (request,))) or ("/",)
+
+
+def _read(client: str, request: Any, answer: m.Reply | m.Refused) -> str:
+    named, is_found = {"client": client, "path": request.path}, isinstance(answer, m.Reply)
+    if not isinstance(answer, m.Reply):
+        did = tr("{client} finds no {path}", **named)
+    elif isinstance(request, m.GetChildren):
+        did = tr("{client} lists {path}: {names}", names=_listed(sorted(answer.value)) or tr("none"), **named)
+    elif isinstance(request, m.GetData):
+        data, stat = answer.value
+        did = tr(
+            "{client} reads {data} in {path} (version {version})", data=quoted(data), version=stat.version, **named
+        )
+    else:
+        did = tr("{client} finds that {path} exists", **named)
+    watches = request.watch and (is_found or isinstance(request, m.Exists))
+    return tr("{did}, with a watch", did=did) if watches else did
+
+
+def changes(before: World, after: World) -> dict[str, str]:
+    """What a step has done to the tree, by path."""
+    old, new = ({node.path: node for node in server_of(world).nodes} for world in (before, after))
+    changed = {}
+    for path, node in new.items():
+        if path not in old:
+            made = "{path} is created with {data}" if node.data else "{path} is created"
+            changed[path] = tr(made, path=path, data=quoted(node.data))
+        elif (node.data, node.version) != (old[path].data, old[path].version):
+            changed[path] = tr("{path} becomes {data}", path=path, data=quoted(node.data))
+    return changed | {path: tr("{path} is deleted", path=path) for path in old if path not in new}
+
+
+def watches_of(client: str, world: World) -> str:
+    """What could still wake a client."""
+    server = server_of(world)
+    paths = sorted({path for path, by in (*server.data_watches, *server.child_watches) if by == client})
+    said = "{client} has a watch on {paths}" if paths else "{client} has no watch"
+    return tr(said, client=client, paths=_listed(paths))
+
+
+def _listed(names: Sequence[str]) -> str:
+    return tr(", ").join([*names[:MOST_NAMES], *["…"] * (len(names) > MOST_NAMES)])
