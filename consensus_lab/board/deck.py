@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.changes import with_changes
 from consensus_lab.board.rounds import LATE, LONGEST, Round, Sorter, content_of
-from consensus_lab.board.scenes import arrows_of, scene_of, with_blocked
+from consensus_lab.board.scenes import arrows_of, lost_with_connection, scene_of, with_blocked
 from consensus_lab.board.sentences import joined, sentence_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
@@ -182,7 +182,8 @@ class Deck:
         if at not in self._scenes:
             one, world = self.rounds[at], self.world(at)
             shown = [self.steps[number] for number in one.shown]
-            arrows = arrows_of(shown, [self.steps[number] for number in one.numbers], world)
+            lost = [each for n in one.shown for each in lost_with_connection(self._recorded(n), self.steps[n])]
+            arrows = tuple(lost) or arrows_of(shown, [self.steps[number] for number in one.numbers], world)
             if one.opener == "fold" and len({type(content_of(step.choice)) for step in shown}) > 1:
                 arrows = ()  # the first messages of a long stretch say nothing about its end
             board = with_changes(self._board(at - 1), self._board(at)) if at else self._board(at)

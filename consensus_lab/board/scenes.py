@@ -14,7 +14,7 @@ from consensus_lab.kernel.picture import Board, Chip, Grid
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
-from consensus_lab.sim.faults import Drop
+from consensus_lab.sim.faults import Drop, Reset
 
 
 def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], is_sound: bool = False) -> Scene:
@@ -100,6 +100,15 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
         if arrow.sender != arrow.to and (back is None or back.name == arrow.name):
             kept.setdefault((arrow.sender, arrow.to), arrow)
     return tuple(kept.values())
+
+
+def lost_with_connection(before: World, step: WorldStep) -> Iterator[Arrow]:
+    """If a connection breaks in this step: the first message that was on its way in each direction."""
+    if isinstance(step.choice, Reset):
+        ends = step.choice.sender, step.choice.to
+        for sender, to in (ends, ends[::-1]):
+            if lost := next(before.network.on((sender, to)), None):
+                yield _arrow(sender, to, lost.message, "lost")
 
 
 def _arrow_of(step: WorldStep) -> Arrow | None:

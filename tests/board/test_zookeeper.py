@@ -146,3 +146,12 @@ def test_every_board_can_be_drawn_of_every_story(story):
     deck = deck_of(performed(story.partition("/")[2]))
     for other in map(deck.showing, BOARDS):
         assert not [at for at in range(deck.last + 1) if "board failed" in other.scene(at).board.note.text]
+
+
+def test_the_cover_of_fencing_shows_the_refusal():
+    assert decisive("fencing").badges["store"].text == "✗ refuses: has token 1"
+
+
+def test_the_cover_of_the_lost_request_shows_it_lost_with_its_connection():
+    deck = deck_of(performed("lost-request"))
+    assert [(arrow.name, arrow.fate) for arrow in deck.scene(deck.decisive).arrows] == [("Create", "lost")]

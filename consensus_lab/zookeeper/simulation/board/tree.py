@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
 from consensus_lab.zookeeper.simulation.board.words import is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.live_server import ServerView, Znode
-from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, SetData, Write
+from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, SetData, Write, Written
 from consensus_lab.zookeeper.wire.paths import parent_of
 
 MOST_NODES = 48
@@ -39,7 +39,7 @@ def tree_board(view: View) -> Board:
         items[_key(path)] = Item(Chip(name)) if exists else Item(Chip(name, "grey", "dashed"), tr("not there"))
     badges = {name: _badge(name, client, server, view) if client else Chip() for name, client in clients.items()}
     if STORE in view.cast.processes:
-        badges[STORE] = _of_store(view.processes.get(STORE))
+        badges[STORE] = _of_store(view.processes.get(STORE), view)
     if SERVER not in view.processes:
         badges[SERVER] = Chip()
     tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches))
@@ -111,9 +111,11 @@ def _last_answer(heard: list[Any]) -> Chip:
     return Chip()
 
 
-def _of_store(store: Any) -> Chip:
+def _of_store(store: Any, view: View) -> Chip:
     if not store or store.newest < 0:
         return Chip()
+    if any(word == Written(False) for _, _, word in in_flight(view)):
+        return Chip(tr("✗ refuses: has token {token}", token=store.newest), "red")
     data = quoted(store.text.encode())
     if store.fenced:
         return Chip(tr("has {data}, token {token}", data=data, token=store.newest))
