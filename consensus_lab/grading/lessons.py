@@ -309,8 +309,13 @@ def _named_by_folder(exercise: Path) -> str:
     handout = exercise.with_name("README.md")
     if exercise.name != "exercise.py" or lesson_in(exercise.parent) is None or not handout.is_file():
         return ""
-    title = read_text(handout, "replace").splitlines()[:1]
-    return next((each.name for each in lessons() if each.read("README.md").splitlines()[:1] == title), "")
+    title = _bare_title(read_text(handout, "replace"))
+    return next((each.name for each in lessons() if _bare_title(each.read("README.md")) == title), "")
+
+
+def _bare_title(handout: str) -> list[str]:
+    """In folders that were started earlier, the titles of some projects lack the word "Project"."""
+    return [line.casefold().replace("# project: ", "# ") for line in handout.splitlines()[:1]]
 
 
 def lesson_of(exercise: Path) -> Lesson:

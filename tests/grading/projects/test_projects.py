@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.grade import grade
-from consensus_lab.grading.lessons import CHINESE, FILES, Lesson, is_secret, lessons
+from consensus_lab.grading.lessons import CHINESE, FILES, Lesson, is_secret, lesson_of, lessons
 from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.projects.project_check import incomplete
 from consensus_lab.grading.workbook import start
@@ -45,3 +45,16 @@ def test_the_guides_of_a_project_are_sections_of_its_page(tmp_path: Path):
         *("# Log", "## Stages", "Read [this](#guide-raft), [that](#guide-raft-votes), and [more](zab.md)."),
         *("## Raft {#guide-raft}", "### Votes {#guide-raft-votes}", "See [above](#stages).", "```sh\n# a comment\n```"),
     ]
+
+
+@PROJECTS
+def test_its_title_says_that_it_is_a_project(project: Lesson):
+    assert project.read("README.md").startswith("# Project: ")
+    assert project.read("README.zh.md").startswith("# 项目：")
+
+
+def test_a_folder_that_was_started_under_the_earlier_title_is_still_known(tmp_path: Path):
+    book = start(next(each for each in lessons() if each.name == "21_log"), tmp_path / "mine")
+    book.exercise.write_text("", "utf-8")
+    book.exercise.with_name("README.md").write_text("# A replicated log\n", "utf-8")
+    assert lesson_of(book.exercise).name == "21_log"
