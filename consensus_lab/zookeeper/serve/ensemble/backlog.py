@@ -38,7 +38,7 @@ class Backlog:
     """Bytes that wait in order. A file for them is made in `folder`: the system's own may be in memory."""
 
     def __init__(self, folder: Path | None) -> None:
-        self._folder = folder
+        self._folder = str(folder) if folder else None
         self._file: SpooledTemporaryFile[bytes] | None = None
 
     def __bool__(self) -> bool:
