@@ -251,6 +251,7 @@ class TestCarefulReplica:
     def test_on_generated_cases(self, exercise):
         """For any log each request takes effect once"""
         keeps(exercise.CarefulReplica, promises.performs_once)
+        keeps_in_each(exercise.CarefulReplica, mixtures.remembers_every_client, count=[THOUSANDS])
 
 
 class TestSnapshottingReplica:

@@ -10,6 +10,19 @@ from consensus_lab.protocols.multi_paxos.key_value import execute
 from consensus_lab.protocols.multi_paxos.messages import NOOP, Accept, Command, Commit, Reply, Request
 
 
+class ForgetsClients(CarefulReplica):
+    """it keeps only the last 100 clients in its table, so it does a request of an earlier one again"""
+
+    def perform(self, request: Request) -> Reply:
+        last = self.client_table.get(request.client)
+        if last is None or last.number < request.number:
+            result = execute(self.store, request.operation)
+            self.client_table[request.client] = Reply(request.client, request.number, result, self.applied)
+            if len(self.client_table) > 100:
+                del self.client_table[min(self.client_table.values(), key=lambda reply: reply.slot).client]
+        return self.client_table[request.client]
+
+
 class PerformsOldRequestsAgain(CarefulReplica):
     """it recognises only a repetition of the last request, not of an older one"""
 

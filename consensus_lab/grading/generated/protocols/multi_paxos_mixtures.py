@@ -1,11 +1,11 @@
-"""The promises of lesson 04 that are played for every mixture of up to three votes or slots."""
+"""The promises of lesson 04 that are played for every mixture of up to three votes or slots, and one for a crowd."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.alone import Alone
+from consensus_lab.grading.generated.alone import Alone, Short
 from consensus_lab.grading.generated.protocols.multi_paxos import (
     BLUE,
     COMMANDS,
@@ -16,7 +16,17 @@ from consensus_lab.grading.generated.protocols.multi_paxos import (
     stands,
 )
 from consensus_lab.grading.generated.trial import Trial
-from consensus_lab.protocols.multi_paxos.messages import NOOP, Accept, Ballot, Commit, Decisions, Prepare, Promise
+from consensus_lab.protocols.multi_paxos.key_value import Add
+from consensus_lab.protocols.multi_paxos.messages import (
+    NOOP,
+    Accept,
+    Ballot,
+    Commit,
+    Decisions,
+    Prepare,
+    Promise,
+    Request,
+)
 
 OLD, NEW, NEWEST = Ballot(9, "s2"), Ballot(10, "s1"), Ballot(10, "s2")
 VOTES = pools.mixtures((Accept(OLD, 1, RED, 0), Accept(NEW, 1, BLUE, 0), Accept(NEWEST, 1, NOOP, 0)))
@@ -51,3 +61,19 @@ def _news(node: Alone, slots: tuple[str, ...], outbid: bool) -> Iterator[Accept 
     if outbid:
         node.hears(NEWEST.proposer, Prepare(NEWEST, 1))
     yield Commit(NEW, len(slots))
+
+
+def remembers_every_client(trial: Trial, count: int) -> None:
+    """So many clients add 1 each, and then all their requests are chosen again. A table with a limit forgets some."""
+    trial.given("when {count} clients add 1 to x, and each request is chosen in two slots", count=count)
+    node = last_server(trial)
+    requests = tuple(Request(f"c{number}", 1, Add("x", 1)) for number in range(1, count + 1))
+    with node.quietly():
+        node.hears("s1", Decisions(1, requests * 2, 2 * count))
+    trial.require(
+        node.process.store == {"x": count},
+        "the store is {store}, and self.client_table has {known} clients. A request may come again at any time, so no "
+        "client may be forgotten.",
+        store=Short(node.process.store),
+        known=len(node.process.client_table),
+    )
