@@ -91,7 +91,7 @@ class Connection(asyncio.Protocol):
         self._is_in_epoch = False  # whether this learner has received NEWLEADER
         self._unread = b""  # data for a later turn of the event loop
         self._unwritten = 0  # bytes that this learner has read since it last waited for its disk
-        self._backlog = Backlog(bus.history and bus.history.folder)
+        self._backlog = Backlog(bus.history.folder if bus.history else None)
         self._has_begun = False  # whether the other server has sent its first packet
         self._bus = bus
         self._of_observer = of_observer
