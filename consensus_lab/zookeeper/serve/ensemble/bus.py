@@ -316,7 +316,14 @@ class QuorumBus:
     # -- calling a leader ----------------------------------------------------------------------------------------------
 
     def _call(self, leader: Address, number: int) -> None:
-        """Start to call a leader, unless this attempt is already running. Cancel an earlier attempt."""
+        """Start to call a leader, unless this attempt is already running. Cancel an earlier attempt.
+
+        A busy process may ask again before it has heard that the attempt has succeeded. It would then introduce itself
+        on the first connection, and wait for initLimit on the second.
+        """
+        current = self._connections.get(leader)
+        if current is not None and current.learns and current.number == number:
+            return
         known = self._calling.get(leader)
         if known is not None and not known[1].done():
             if known[0] == number:

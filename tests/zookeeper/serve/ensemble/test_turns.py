@@ -16,7 +16,7 @@ from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
-from consensus_lab.zookeeper.quorum.packets import PacketReader, packet
+from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.backlog import AT_ONCE, in_pieces
@@ -160,5 +160,23 @@ def test_a_tree_that_a_snapshot_replaces_is_freed_in_parts(tmp_path: Path) -> No
                 sizes.append(len(old.nodes))
             assert len(ensemble.member.database.tree.nodes) > 1
             assert max(before - after for before, after in pairwise(sizes)) <= live_history.AT_ONCE
+
+    asyncio.run(story())
+
+
+def test_a_learner_that_was_busy_while_it_connected_keeps_the_connection(tmp_path: Path) -> None:
+    """After a long turn its timer fires before it hears of the connection, and it asks for the same one again."""
+
+    async def story() -> None:
+        async with playing(tmp_path, 1) as ensemble:
+            learners = await ensemble.elect(3)
+            line, member = await learners.get(), ensemble.member
+            await line.hear(m.FOLLOWERINFO)
+            member.bus.send("n1", "n3", m.Connect(member.process.connection))
+            line.say(m.LEADERINFO(Zxid(1, 0)))
+            await line.hear(m.ACKEPOCH)
+            line.say(m.DIFF(Zxid(0, 0)), encode_newleader(m.NEWLEADER(Zxid(1, 0)), ""))
+            await line.hear(m.ACK)
+            assert learners.empty()
 
     asyncio.run(story())
