@@ -93,6 +93,8 @@ class MeetingPoint(DoubleBarrier):
     Two more rules make the barrier fit for a loop. The exercise does not ask for them. A client that leaves also stops
     waiting when `ready` is gone: then its round is over, and the nodes that it sees are of the next one. And a client
     that comes first waits for the end of the round before. If all its clients have crashed, it deletes their `ready`.
+    A client that replaces a crashed one can still slip into a round that is ending. The library's `DoubleBarrier` has a
+    third rule for that.
     """
 
     async def enter(self) -> None:

@@ -35,7 +35,7 @@ TWO_ROUNDS = (
     *(waiting.DoubleBarrier, data.Counter, data.Party, data.Instance, data.Worker, data.ReplacedWorker),
 )
 THREE_ROUNDS = (data.Numbers, data.Follower, data.Configuration)
-NEED_THEIR_NODES = (waiting.Barrier, data.LoadBalancer, data.LockingQueueWithOneElement, data.Reader)
+NEED_THEIR_NODES = (waiting.Barrier, data.LoadBalancer, data.Reader)
 LARGE: list[tuple[type[Trial], Bound]] = [
     *((trial, Bound((2, 2), BOTH, path_exists=False)) for trial in TWO_ROUNDS),
     *((trial, Bound((3, 2), BOTH, path_exists=False)) for trial in THREE_ROUNDS),
@@ -46,7 +46,6 @@ LARGE: list[tuple[type[Trial], Bound]] = [
     (waiting.DoubleBarrierOfThree, Bound((2, 2, 2))),
     (waiting.DoubleBarrierBesideKazoo, Bound((3, 3), path_exists=False)),
     (waiting.DoubleBarrierOfTheLesson, Bound((2, 2), C1)),
-    (waiting.DoubleBarrierOfTheLesson, Bound((2, 2), expiries=1)),
     (waiting.LockBesideCurator, Bound((1, 1, 1))),
     (waiting.SharedLock, Bound((2, 1, 1))),
     (waiting.Lock, Bound((2, 1), C1, expiries=1)),
@@ -55,6 +54,8 @@ LARGE: list[tuple[type[Trial], Bound]] = [
     (data.Queue, Bound((2, 1), C1, path_exists=False)),
     (data.Queue, Bound((2, 1), expiries=1)),
     (data.Queue, Bound((1, 1), BOTH)),
+    (data.LockingQueueWithOneElement, Bound((2, 2), C1)),
+    (data.LockingQueueWithOneElement, Bound((2, 2), expiries=1)),
     (data.LockingQueue, Bound((1, 1), C1)),
     (data.LockingQueue, Bound((1, 1), expiries=1)),
 ]
@@ -98,8 +99,10 @@ def test_it_keeps_its_promise_within_larger_bounds(trial: type[Trial], bound: Bo
 
 @pytest.mark.soak
 @pytest.mark.parametrize(
-    ("kind", "bound"), [(waiting.WaitsForAllNodes, Bound((2, 2))), (waiting.NeverComesLate, Bound((2, 2), expiries=1))]
+    ("kind", "expiries"),
+    [(waiting.WaitsForAllNodes, 0), (waiting.NeverComesLate, 1), (waiting.SOLUTION.MeetingPoint, 1)],
 )
-def test_a_double_barrier_that_mixes_up_rounds_hangs(kind: type, bound: Bound) -> None:
+def test_a_double_barrier_needs_all_three_rules(kind: type, expiries: int) -> None:
+    """The solution of lesson 14 lacks the third, and says so."""
     with pytest.raises(Falsified, match=r"^(DONE|PROMISE) "):
-        search(waiting.DoubleBarrier(kind), bound)
+        search(waiting.DoubleBarrier(kind), Bound((2, 2), expiries=expiries))
