@@ -50,46 +50,6 @@ class Lock(Recipe, AsyncOnly):
         self.in_use = self.is_acquired = False
         self._behind = 0  # the node of Curator's that this client's follows
 
-    async def __aenter__(self) -> int:
-        await self.acquire()
-        return number(self.mine)
-
-    async def acquire(self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True) -> bool:  # noqa: ASYNC109
-        """Wait for the lock, and return True. With `blocking=False`, return False if it is not free. Raises LockTimeout
-        after `timeout` seconds.
-        """
-        if not ephemeral:
-            raise ValueError("a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`")
-        if self.in_use:
-            if not blocking:
-                return False
-            raise RuntimeError("this Lock is in use: give each task a Lock of its own, with the same path")
-        try:
-            if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
-                return True
-        except TimeoutError:
-            pass
-        if blocking:
-            raise LockTimeout(f"the lock {self.path} was not free within {timeout} seconds")
-        return False
-
-    async def _acquire(self, *, waits: bool) -> bool:
-        self.in_use, self.mine, self._behind = True, "", 0
-        try:
-            self.mine = await self.stand_in_line()
-            if waits:
-                await self.wait_for_turn()
-            elif await self.before():
-                await self.__aexit__()
-                return False
-        except BaseException:  # such as a time limit: the clients behind must not wait for a node that nobody uses
-            self.in_use = False
-            if self.mine:
-                self.zk.in_background(delete_once(self.zk, f"{self.path}/{self.mine}"))
-            raise
-        self.is_acquired = True
-        return True
-
     async def wait_for_turn(self) -> None:
         """Wait until no node stands before this client's."""
         while before := await self.before():
@@ -150,6 +110,46 @@ class Lock(Recipe, AsyncOnly):
     def is_one_of(self, kinds: Iterable[str], name: str) -> bool:
         """Whether one of these kinds, or an extra pattern, stands before the number in this name."""
         return bool(re.search(rf"(?:{'|'.join((*kinds, *self.extra_lock_patterns))})\d{{{DIGITS}}}$", name))
+
+    async def __aenter__(self) -> int:
+        await self.acquire()
+        return number(self.mine)
+
+    async def acquire(self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True) -> bool:  # noqa: ASYNC109
+        """Wait for the lock, and return True. With `blocking=False`, return False if it is not free. Raises LockTimeout
+        after `timeout` seconds.
+        """
+        if not ephemeral:
+            raise ValueError("a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`")
+        if self.in_use:
+            if not blocking:
+                return False
+            raise RuntimeError("this Lock is in use: give each task a Lock of its own, with the same path")
+        try:
+            if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
+                return True
+        except TimeoutError:
+            pass
+        if blocking:
+            raise LockTimeout(f"the lock {self.path} was not free within {timeout} seconds")
+        return False
+
+    async def _acquire(self, *, waits: bool) -> bool:
+        self.in_use, self.mine, self._behind = True, "", 0
+        try:
+            self.mine = await self.stand_in_line()
+            if waits:
+                await self.wait_for_turn()
+            elif await self.before():
+                await self.__aexit__()
+                return False
+        except BaseException:  # such as a time limit: the clients behind must not wait for a node that nobody uses
+            self.in_use = False
+            if self.mine:
+                self.zk.in_background(delete_once(self.zk, f"{self.path}/{self.mine}"))
+            raise
+        self.is_acquired = True
+        return True
 
     async def contenders(self) -> list[str]:
         """The identifiers of those who hold the lock or wait for it, in the order of the line."""
