@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Cast, Violation
@@ -21,6 +21,13 @@ from consensus_lab.scenarios.user_files import BadCast, BadInput, decoded, read_
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of
+
+EARLIER = {
+    "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": (
+        "consensus_lab.zookeeper.simulation.earlier_recipes:OneRoundBarrier"
+    )
+}
+"""Our classes that take other steps than in a released version, and where that version's class is kept."""
 
 
 @dataclass(frozen=True)
@@ -57,12 +64,23 @@ def load_trace(path: Path) -> tuple[Record, Cast]:
     name = located(record.header.protocol, folder, folder.parent)
     words = tuple((word, located(text, folder, folder.parent)) for word, text in record.header.cast)
     try:
-        return record, make_cast(name, words)
+        return _with_earlier_classes(record, name, words) or (record, make_cast(name, words))
     except BadInput as error:
         key = "cast" if isinstance(error, BadCast) else "protocol"
         moved = key == "protocol" and name.endswith(".py") and not os.path.exists(unquoted(name))
         advice = ": put the file of the protocol there, or write its path in this line" if moved else ""
         raise BadInput(f"{path}, line {_line_of(path, key)}: {error}{advice}") from None
+
+
+def _with_earlier_classes(record: Record, name: str, words: tuple[tuple[str, str], ...]) -> tuple[Record, Cast] | None:
+    """The trace with the classes of `EARLIER`, if only they follow it to its end. A trace names no version."""
+    earlier = tuple((word, EARLIER.get(text, text)) for word, text in words)
+    if earlier == words or replay(record, make_cast(name, words)).diverged is None:
+        return None
+    cast = make_cast(name, earlier)
+    if replay(record, cast).diverged is not None:
+        return None
+    return replace(record, header=replace(record.header, cast=earlier)), cast
 
 
 def _line_of(path: Path, key: str) -> int:

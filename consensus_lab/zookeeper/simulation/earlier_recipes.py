@@ -1,0 +1,42 @@
+"""Recipes as an earlier version had them, only so that its traces can be followed to their end.
+
+A trace names its recipe, and a replay runs that recipe again. A mended recipe may send other requests, and then the old
+trace no longer fits it. `scenarios/replay.py` takes the class of this module in that case.
+"""
+
+from __future__ import annotations
+
+from consensus_lab.zookeeper.client import Watcher, again
+from consensus_lab.zookeeper.recipes import barriers
+from consensus_lab.zookeeper.recipes.barriers import READY
+from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
+
+NODES = barriers.NODES
+
+
+class OneRoundBarrier(barriers.DoubleBarrier):
+    """The double barrier of 0.2.0. It hangs if a fast client is back while a slow one is still leaving."""
+
+    async def _come_in(self) -> None:
+        await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
+        ready = Watcher()
+        if await again(self.zk.exists, f"{self.path}/{READY}", watch=ready):
+            return
+        present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
+        if len(present) >= self.clients:
+            await create_once(self.zk, f"{self.path}/{READY}")
+        else:
+            await ready
+
+    async def _go_out(self, mine: str, members: dict[str, int]) -> None:
+        while children := await again(self.zk.get_children, self.path):
+            names = sorted(name for name in children if name != READY)
+            if names in ([], [mine]):
+                await delete_once(self.zk, f"{self.path}/{READY}")
+                await delete_once(self.zk, f"{self.path}/{mine}")
+                return
+            if names[0] != mine:
+                await delete_once(self.zk, f"{self.path}/{mine}")
+            changed, other = Watcher(), names[-1 if names[0] == mine else 0]
+            if await again(self.zk.exists, f"{self.path}/{other}", watch=changed):
+                await changed
