@@ -92,10 +92,14 @@ UNLIKE = ("environment", "hash", "monitor", "system_properties")
 
 
 def layout(port: int, command: str) -> list[str]:
-    """The lines of an answer without its values, sorted: Java tells the fields of an object in no order of its own."""
+    """The lines of an answer without its values, sorted: Java tells the fields of an object in no order of its own.
+
+    The length of a list does not count: while Apache's server starts, it may take a probe's connection and forget it.
+    """
     _, _, body = fetch(port, f"/commands/{command}", "Host: localhost", "Connection: close")
     text = re.sub(r'(?<= : )"[^"]*"|(?<=")/[^"]+(?=")|-?[0-9.]+', "X", body.decode())
-    return sorted(line.rstrip(",") for line in text.splitlines())
+    lines = {line.rstrip(",") for line in text.splitlines()}
+    return sorted(line for line in lines if line.strip() != "}, {")
 
 
 @pytest.mark.long
@@ -112,7 +116,8 @@ def test_every_answer_is_laid_out_as_by_apache(tmp_path: Path) -> None:
     with serving(tmp_path / "ours", *LINES) as server:
         ours = told(server, server.server.admin_port)
     with reserved_port() as port, apache(tmp_path, *LINES, f"admin.serverPort={port}") as server:
-        assert told(server, port) == ours
+        with socket.create_connection(("127.0.0.1", server.port)):  # as a probe that Apache took and forgot
+            assert told(server, port) == ours
 
 
 def test_a_head_request_gets_only_the_head(server: Running) -> None:
