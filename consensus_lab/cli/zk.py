@@ -350,9 +350,19 @@ def ensemble(
         if started.records:
             click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shell_word(data)}'}")
         click.echo("type        kill leader, partition 1, sessions, or help for all words\n")
-        asyncio.run(play(started))
+        asyncio.run(play(started, _prompt_of(started)))
         if trace is not None:
             merge_into(trace, [server.recording for server in started.servers.values()])
+
+
+def _prompt_of(started: Any) -> Any:
+    """A prompt for this ensemble, if a person types to it. Else None."""
+    if not sys.stdout.isatty():  # scripts start faster without these imports
+        return None
+    from consensus_lab.zookeeper.shell.ensemble_prompt import EnsemblePrompt, can_prompt
+    from consensus_lab.zookeeper.shell.shell import history_file
+
+    return EnsemblePrompt(started, history_file(os.environ, "ensemble_history")) if can_prompt() else None
 
 
 def _on_log(log: str, unfit: list[str]) -> Any:

@@ -14,6 +14,7 @@ from consensus_lab.zookeeper.testing import Ensemble, LostAnswerError, Server, s
 from tests.conftest import REPO, missing, needs
 from tests.course.printed_examples import both
 from tests.zookeeper.serve.apache import JAR, JARS
+from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
 
 PAGE = "testing"
 EXAMPLE = re.compile(r'^( *)```python title="(\S+)"\n(.*?)^\1```\n(?:\n\1```text\n(.*?)^\1```$)?', re.M | re.S)
@@ -32,8 +33,8 @@ def run_pytest(folder, *arguments):
     for name, (code, _) in EXAMPLES.items():
         (folder / name).write_text(code, encoding="utf-8")
     own = {"CONSENSUS_LAB_LANG": "en", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
-    path = {"PATH": f"{folder}{os.pathsep}{os.environ['PATH']}"}
-    plugin = ("-p", "consensus_lab.zookeeper.testing.plugin")
+    path = {"PATH": f"{folder}{os.pathsep}{os.environ['PATH']}", "PYTHONPATH": str(REPO)}
+    plugin = ("-p", "consensus_lab.zookeeper.testing.plugin", "-p", "tests.zookeeper.testing.patient")
     command = [sys.executable, "-m", "pytest", *plugin, "-q", "-rA", "--tb=short", "--show-capture=no", *arguments]
     ended = subprocess.run(command, cwd=folder, env=os.environ | own | path, capture_output=True, text=True)
     return ended.stdout + ended.stderr
@@ -149,7 +150,7 @@ FOUND[locking_queue] = {"ConnectionLoss"}
 
 
 @pytest.mark.long
-@pytest.mark.sample("queue_get", "queue_put")
+@pytest.mark.sample("queue_get")
 @pytest.mark.parametrize("recipe", [*FOUND, semaphore, election, party], ids=lambda recipe: recipe.__name__)
 def test_the_table_of_kazoos_recipes_is_true(recipe):
     def test(hosts):

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, Protocol
 
 from consensus_lab.kernel.bad_input import BadInput
 
@@ -43,6 +43,20 @@ WORDS = {
     "status": "show the role of every server",
     "quit": "shut all servers down",
 }
+DOING = {
+    "stop": "shutting server {} down",
+    "kill": "killing server {}",
+    "pause": "pausing server {}",
+    "start": "starting server {}",
+    "restart": "shutting server {} down, and starting it again",
+}
+"""What a person is told at once. The line with the new roles may take seconds."""
+
+
+class Lines(Protocol):
+    """What is typed. An empty result means that nothing more will come."""
+
+    async def readline(self) -> bytes: ...
 
 
 @dataclass
@@ -162,9 +176,10 @@ class LocalEnsemble:
     servers: dict[int, ServerProcess] = field(default_factory=dict)
     told: str = ""
     records: bool = True  # whether the servers write down what they hear
+    at_terminal: bool = False  # whether a person types, and not a script
     words: ClassVar[dict[str, str]] = WORDS
     preferred: ClassVar[Sequence[str]] = ()
-    """The words that get an abbreviation which fits other words, too."""
+    """The words that get an abbreviation which fits other words, too. That is for old scripts; a person is asked."""
     settings: ClassVar[str] = SETTINGS
     kind: ClassVar[type[ServerProcess]] = ServerProcess
     foreign: ClassVar[tuple[str, str]] = "server*/data/journal", "with --log"
@@ -208,7 +223,7 @@ class LocalEnsemble:
         """The connect string for clients, with the addresses of all servers."""
         return ",".join(f"{HOST}:{server.port}" for server in self.servers.values())
 
-    async def run(self, lines: asyncio.StreamReader | None) -> None:
+    async def run(self, lines: Lines | None) -> None:
         """Start all servers and execute the typed commands, until quit or Ctrl-C."""
         for server in self.servers.values():
             server.start()
@@ -220,6 +235,9 @@ class LocalEnsemble:
             await watching  # there is no input: serve until a signal arrives
         finally:
             watching.cancel()
+            if self.at_terminal:
+                with suppress(OSError):  # the terminal was closed
+                    self.say("shutting all servers down")
             await asyncio.gather(*(server.stop() for server in self.servers.values()))
 
     async def obey(self, words: Sequence[str]) -> bool:
@@ -228,10 +246,13 @@ class LocalEnsemble:
             return True
         asked = words[0].lower()
         found = [word for word in self.words if word.startswith(asked)]
-        if len(preferred := [word for word in found if word in self.preferred]) == 1 and asked not in found:
+        preferred = [word for word in found if word in self.preferred and not self.at_terminal]
+        if len(preferred) == 1 and asked not in found:
             found = preferred
         if asked not in found and len(found) != 1:
             self.say(f"{words[0]!r} is not a command; use one of {', '.join(found or self.words)}")
+        elif self.at_terminal and found == ["quit"] and asked != "quit":
+            self.say("quit ends all servers, so type it in full")
         elif (word := asked if asked in found else found[0]) == "quit":
             return False
         elif word == "status":
@@ -260,6 +281,8 @@ class LocalEnsemble:
 
     async def perform(self, word: str, server: ServerProcess) -> None:
         """Execute a command for one server."""
+        if self.at_terminal:
+            self.say(DOING[word].format(server.sid))
         match word:
             case "start":
                 server.start()
@@ -272,6 +295,7 @@ class LocalEnsemble:
             case "restart":
                 await server.stop()
                 server.start()
+                server.doing = "starting"  # `look` keeps the last role of a server that does not answer
 
     async def news(self) -> list[str]:
         """The lines to print about what has happened since the last call, besides changes of roles."""
@@ -337,8 +361,11 @@ async def typed_lines() -> asyncio.StreamReader | None:
     return reader
 
 
-async def play(ensemble: LocalEnsemble) -> None:
-    """Run the ensemble until the user quits. Ctrl-C, SIGTERM and a closed terminal shut it down cleanly."""
+async def play(ensemble: LocalEnsemble, lines: Lines | None = None) -> None:
+    """Run the ensemble until the user quits. Ctrl-C, SIGTERM and a closed terminal shut it down cleanly.
+
+    Without `lines`, the standard input is read.
+    """
     running = asyncio.current_task()
     assert running is not None
 
@@ -350,4 +377,4 @@ async def play(ensemble: LocalEnsemble) -> None:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # `nohup` ignores it
             asyncio.get_running_loop().add_signal_handler(number, end)
     with suppress(asyncio.CancelledError):
-        await ensemble.run(await typed_lines())
+        await ensemble.run(lines or await typed_lines())

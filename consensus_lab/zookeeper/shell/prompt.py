@@ -81,7 +81,7 @@ class Prompt:
 
     def lines(self) -> Iterator[str]:
         """Yield the typed lines, until Ctrl-D. What was pasted may be several."""
-        while (typed := asyncio.run(self._typed())) is not None:
+        while (typed := asyncio.run(self.typed())) is not None:
             yield from typed.split("\n")
 
     def print_above(self, what: object) -> None:
@@ -93,13 +93,14 @@ class Prompt:
                 self._waiting.append(what)
                 self._wake()
 
-    async def _typed(self) -> str | None:
+    async def typed(self, *, handle_sigint: bool = True) -> str | None:
+        """The next line, or None after Ctrl-D. A caller with a handler of its own for SIGINT turns ours off."""
         arrived = asyncio.Event()
         printing = asyncio.create_task(self._keep_printing(arrived))
         with self._lock:
             self._wake = partial(asyncio.get_running_loop().call_soon_threadsafe, arrived.set)
         try:
-            return await self._session.prompt_async()
+            return await self._session.prompt_async(handle_sigint=handle_sigint)
         except EOFError:
             return None
         finally:

@@ -43,11 +43,11 @@ OWN = {
 """The commands of the shell itself, with their help texts."""
 
 
-def history_file(environment: Mapping[str, str]) -> Path:
+def history_file(environment: Mapping[str, str], name: str = "zk_history") -> Path:
     """Return the path of the file with the commands of earlier shells."""
     home = environment.get("XDG_STATE_HOME") or "~/.local/state"
     try:
-        return Path(home).expanduser() / "consensus-lab" / "zk_history"
+        return Path(home).expanduser() / "consensus-lab" / name
     except RuntimeError:  # a user without a home, as in some containers
         return Path(os.devnull)
 

@@ -37,7 +37,7 @@ class Exchange:
     candidate: bool  # whether its answer is one of those to lose
     answer: bytes | None = field(default=None, repr=False)
     lost: bool = False
-    where: FrameSummary | None = None  # the user's line that was running when the answer was lost
+    where: FrameSummary | None = None  # the user's line that has made the request, if that is known
 
     @cached_property
     def record(self) -> Any:
@@ -71,7 +71,10 @@ class Exchange:
 
         if self.record is not None or self.type == OpCode.close_session:
             with suppress(NotSimulated, ValueError):
-                return str(request_word(self.type, _shortened(self.record)).deed(tr("the server")))
+                word, to = request_word(self.type, _shortened(self.record)), tr("the server")
+                if writes := getattr(word, "writes", None):
+                    return tr("in one transaction {deeds}", deeds=tr(", and ").join(each.deed(to) for each in writes))
+                return str(word.deed(to))
         name = OpCode(self.type).name if self.type in OpCode.__members__.values() else str(self.type)
         return tr("makes the request {request}", request=" ".join([name, *self.paths]).strip())
 

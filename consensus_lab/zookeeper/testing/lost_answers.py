@@ -27,7 +27,7 @@ from consensus_lab.zookeeper.testing.answers_report import (
 )
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
 from consensus_lab.zookeeper.testing.relay import Relay
-from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost
+from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
@@ -35,8 +35,8 @@ __tracebackhide__ = True  # pytest shows the user's frames, not these
 ATTEMPTS = 3
 """How many runs may pass without the wanted request before it counts as not tried."""
 
-EXPECTED_WARNINGS = ("Connection dropped", "Transition to CONNECTING")
-"""What kazoo logs in each run that loses an answer."""
+EXPECTED_WARNINGS = ("Connection dropped", "Transition to CONNECTING", "Session has expired")
+"""What kazoo logs in each run that loses an answer, and after each reset."""
 
 Errors = type[BaseException] | tuple[type[BaseException], ...]
 Log = list[Exchange | Return]
@@ -52,6 +52,9 @@ class LosesAnswers:
         raise NotImplementedError
 
     def reset(self) -> None:
+        raise NotImplementedError
+
+    def _has_sessions(self) -> bool:
         raise NotImplementedError
 
     def lose_each_answer(
@@ -70,7 +73,7 @@ class LosesAnswers:
         over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
         is raised as it is.
         """
-        with _users_language(), _quiet_kazoo() if only is None else nullcontext():
+        with _users_language(), nullcontext() if isinstance(only, int) else _quiet_kazoo():
             _check_arguments(test, allow, time_limit)
             if self._relay is not None:
                 raise RuntimeError(tr("lose_each_answer is running already: call it outside the test that it runs"))
@@ -94,6 +97,8 @@ class Search:
         self._zookeeper, self._test, self._allow, self._time_limit = zookeeper, test, allow, time_limit
         self._tried = Tried([])
         self._stable: set[str] = set()  # the names that were in the paths of every run without a fault
+        self._ends_sessions = zookeeper._has_sessions()
+        self._older = kazoo_clients()  # these are the caller's to stop
 
     def through(self, only: int | Iterable[int] | None, max_requests: int) -> Tried:
         log = self._without_fault(first=True)
@@ -148,6 +153,8 @@ class Search:
         note = tr("No answer was lost in this run: the test fails without any fault.")
         if not first:
             note += "\n" + tr("Its first run passed. Does it depend on timing, or keep something from run to run?")
+        if self._ends_sessions:
+            note += "\n" + tr("lose_each_answer has ended the sessions that were open: make clients inside the test.")
         if run.error is None:
             waits = tr("After {seconds:g} s (time_limit), the test still waited:", seconds=self._time_limit)
             raise LostAnswerError("\n".join([note, waits, *places(run.frames)]), self._tried)
@@ -168,7 +175,9 @@ class Search:
                 closed = {
                     each.client for each in log if isinstance(each, Exchange) and each.type == OpCode.close_session
                 }
-                run.clean_up(relay.ports, clients_left=run.failed or len(closed) < len(relay.sessions))
+                direct = [int(host.rpartition(":")[2]) for host in self._zookeeper.hosts.split(",")]
+                left = run.failed or len(closed) < len(relay.sessions) or self._zookeeper._has_sessions()
+                run.clean_up([*relay.ports, *direct], left, self._older)
         return run, log
 
 

@@ -6,6 +6,7 @@ a test asks for a fixture. (PYTEST_DONT_REWRITE: there is no assertion here.)
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack
@@ -26,7 +27,19 @@ MARKER = (
     "zookeeper(settings, size=3, **more): lines of zoo.cfg for the fixtures zookeeper and zookeeper_ensemble, as in "
     'zookeeper(tickTime=500) or zookeeper({"jute.maxbuffer": 4_000_000}); size is the number of servers in the ensemble'
 )
-LAST_LINES = 80  # of the log, in the report of a failed test
+LAST_LINES = 20  # of the log, in the report of a failed test
+WIDER_SCOPE = """\
+The fixtures zookeeper and zookeeper_ensemble last for one test. A fixture that lasts longer starts its own servers:
+
+    from consensus_lab.zookeeper.testing import server  # or ensemble
+
+    @pytest.fixture(scope="module")
+    def shared():
+        with server() as zookeeper:
+            yield zookeeper"""
+SERVERS = "consensus_lab.zookeeper.testing.servers"
+TOO_NARROW = r"ScopeMismatch: .* function scoped fixture zookeeper(_ensemble)? "
+GIVEN = pytest.StashKey[list[Any]]()  # the servers that a test has got from our fixtures
 
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
@@ -73,9 +86,10 @@ def zookeeper(request: pytest.FixtureRequest, _zookeeper_kept: Kept) -> Server:
 
     Faults: expire_session, drop_connections, lose_next_answer, lose_each_answer, advance_time, kill, restart.
     """
-    settings = marked(request)
+    settings = marked(request.node)
     settings.pop("size", None)
     server: Server = _zookeeper_kept.fresh(None, settings)
+    request.node.stash.setdefault(GIVEN, []).append(server)
     return server
 
 
@@ -85,15 +99,16 @@ def zookeeper_ensemble(request: pytest.FixtureRequest, _zookeeper_kept: Kept) ->
 
     It has the faults of `zookeeper`, and leader, followers, host_of, kill, pause, resume, restart, partition, heal.
     """
-    settings = marked(request)
+    settings = marked(request.node)
     ensemble: Ensemble = _zookeeper_kept.fresh(settings.pop("size", 3), settings)
+    request.node.stash.setdefault(GIVEN, []).append(ensemble)
     return ensemble
 
 
-def marked(request: pytest.FixtureRequest) -> dict[str, Any]:
+def marked(item: pytest.Item) -> dict[str, Any]:
     """The settings in the markers of a test, its class and its module. The nearest one wins."""
     settings: dict[str, Any] = {}
-    for marker in reversed(list(request.node.iter_markers("zookeeper"))):
+    for marker in reversed(list(item.iter_markers("zookeeper"))):
         if not all(isinstance(given, dict) for given in marker.args):
             pytest.fail(f"the marker's arguments are not settings. Write {MARKER}", pytrace=False)
         for given in (*marker.args, marker.kwargs):
@@ -102,17 +117,48 @@ def marked(request: pytest.FixtureRequest) -> dict[str, Any]:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the faults and the servers' log to the report of a failed test, also for servers of the user's fixtures."""
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Fail a test that has passed without a fault or a setting that it has asked for."""
+    try:
+        yield
+    finally:
+        module = sys.modules.get(SERVERS)
+        unused = [said for servers in list(module.STARTED if module else ()) if (said := servers._unused_faults())]
+        for servers in item.stash.get(GIVEN, []):
+            servers._thaw()
+    if unused:
+        pytest.fail("\n".join(unused), pytrace=False)
+    if GIVEN not in item.stash and (own := servers_of(item)) and (settings := marked(item)):
+        pytest.fail(
+            f"the marker zookeeper has no effect on {', '.join(own.values())}, which starts its own servers. Give "
+            f"the settings to server() or ensemble() there, and take the marker off: {settings}",
+            pytrace=False,
+        )
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item, call: pytest.CallInfo[None]
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the faults and the servers' log to the report of a failed test, also for servers of the user's fixtures.
+
+    `lose_each_answer` has a report of its own, and the log is only that of its last run.
+    """
     report = yield
-    module = sys.modules.get("consensus_lab.zookeeper.testing.servers")
-    if report.failed and module is not None:
-        given = getattr(item, "funcargs", None) or {}
-        found: dict[Servers, str] = {each: name for name, each in given.items() if isinstance(each, module.Servers)}
-        for servers, name in found.items():
-            if log := servers.log:
-                report.sections.append((f"Faults and log of {name}", shortened(log)))
+    if not report.failed or (call.excinfo is not None and call.excinfo.typename == "LostAnswerError"):
+        return report
+    if call.excinfo is not None and call.when == "setup" and re.match(TOO_NARROW, str(call.excinfo.value)):
+        report.sections.append(("ZooKeeper for a module or a session", WIDER_SCOPE))
+    for servers, name in servers_of(item).items():
+        if log := servers.log:
+            report.sections.append((f"Faults and log of {name}", shortened(log)))
     return report
+
+
+def servers_of(item: pytest.Item) -> dict[Servers, str]:
+    """The servers among the fixtures of a test, each with its fixture's name."""
+    module, given = sys.modules.get(SERVERS), getattr(item, "funcargs", None) or {}
+    return {each: name for name, each in given.items() if module and isinstance(each, module.Servers)}
 
 
 def shortened(log: str) -> str:

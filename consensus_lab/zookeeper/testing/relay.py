@@ -36,7 +36,7 @@ class Relay:
         self.log: list[Exchange | Return] = []
         self.sessions: dict[int, int] = {}  # the number of each session's client
         self.spared: list[object] = []  # one entry for each block in which no answer may be lost
-        self.where: Callable[[], FrameSummary | None] = lambda: None
+        self.where: Callable[[int], FrameSummary | None] = lambda session: None
         self.loses = loses
         self._listeners = {socket.create_server(("127.0.0.1", 0)): server for server in servers.split(",")}
         self.ports = [listener.getsockname()[1] for listener in self._listeners]
@@ -81,7 +81,7 @@ class Link:
     def __init__(self, relay: Relay, client: socket.socket, server: socket.socket) -> None:
         self._relay, self._client, self._server = relay, client, server
         self._loop = asyncio.get_running_loop()
-        self._number = 0
+        self._number = self._session = 0
         self._welcomed = asyncio.Event()
         self._waiting: dict[int, Exchange] = {}  # by xid
         self._doomed: Exchange | None = None
@@ -140,7 +140,7 @@ class Link:
             if exchange := self._waiting.pop(LENGTH.unpack_from(frame)[0], None):
                 exchange.answer = frame
                 if exchange is self._doomed:
-                    exchange.lost, exchange.where = True, self._relay.where()
+                    exchange.lost, exchange.where = True, self._relay.where(self._session)
                     return
 
     def _welcome(self, frame: bytes) -> None:
@@ -150,6 +150,7 @@ class Link:
             if session in sessions:
                 self._relay.log.append(Return(sessions[session]))
             self._number = sessions.setdefault(session, len(sessions) + 1)
+            self._session = session
             self._welcomed.set()
 
     async def _send(self, end: socket.socket, frame: bytes) -> None:

@@ -5,14 +5,16 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Self
+from weakref import WeakSet
 
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, hexadecimal
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError
 from consensus_lab.zookeeper.serve.faults.child import Down
-from consensus_lab.zookeeper.serve.faults.control import EVERY, Advanced, Control
-from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo
+from consensus_lab.zookeeper.serve.faults.control import EVERY, Control
+from consensus_lab.zookeeper.serve.faults.looking import looks
+from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo, hexadecimal
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
 from consensus_lab.zookeeper.testing.lost_answers import LosesAnswers
 from consensus_lab.zookeeper.testing.ports import HOST
@@ -22,12 +24,21 @@ from consensus_lab.zookeeper.testing.settings import settings_of
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
 STARTS = 3  # attempts, if another process has taken a port
+NEW_SESSION_WITHIN = 10.0  # seconds for a client whose session has ended to open the next one
+HOW_PATHS_MATCH = (
+    "A path must be the whole one that the server gets: with the client's chroot, and for a sequential node without "
+    "its number, as in '/app/jobs/job-'."
+)
+
+STARTED: WeakSet[Servers] = WeakSet()
+"""For the plugin, which asks them after each test for faults that have not happened."""
 
 
 class Servers(LosesAnswers):
     """The common part of `Server` and `Ensemble`. A call returns when its fault has taken effect.
 
-    Where a call takes a session, give its id, kazoo's `client.client_id`, or the client itself, kazoo's or ours.
+    Where a call takes a session, give the client itself, kazoo's or ours, its `client_id`, an id, an item of
+    `sessions`, or the path of an ephemeral node.
     """
 
     def __init__(self, processes: Processes) -> None:
@@ -36,11 +47,14 @@ class Servers(LosesAnswers):
         self._done: list[tuple[int, str]] = []  # each fault since the last reset, after how many bytes of the log
         self._log_begins = 0
         self._await_start(may_move=True)
+        STARTED.add(self)
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *error: object) -> None:
+    def __exit__(self, kind: object, *error: object) -> None:
+        if kind is not None:
+            self._unused_faults()  # the error that is under way says more
         self.close()
 
     def __repr__(self) -> str:
@@ -72,7 +86,7 @@ class Servers(LosesAnswers):
             file.seek(self._log_begins)
             parts = []
             for after, fault in self._done:
-                parts += [file.read(max(after - file.tell(), 0)), f"{'':12} FAULT {fault}\n".encode()]
+                parts += [file.read(max(after - file.tell(), 0)), f"{fault}\n".encode()]
             text = b"".join([*parts, file.read()]).decode(errors="replace")
         for session, operation, path in self.lost_answers:
             text += f"{'':12} FAULT has lost the answer to {operation} {path}, in session {hexadecimal(session)}\n"
@@ -82,31 +96,39 @@ class Servers(LosesAnswers):
 
     def expire_session(self, session: object) -> None:
         """End a session as if its client had been silent for too long. Its ephemeral nodes are gone afterwards."""
-        id = session_id(session)
+        id = self._session(session)
         with self._fault("expire_session", session=id) as control:
             control.expire_session(id)
 
     def drop_connections(self, session: object = EVERY) -> int:
-        """Close the connections of all clients, or of one, and return their number. The sessions stay."""
-        id = session_id(session)
+        """Close the connections of all clients, or of one, and return their number, which is never 0. Sessions stay."""
+        id = self._session(session)
         with self._fault("drop_connections", session=id) as control:
-            return control.drop_connections(id)
+            if count := control.drop_connections(id):
+                return count
+            who = "no client is" if id is EVERY else "that client is not"
+            raise FaultError(f"no connection was dropped, because {who} connected; wait until it has connected")
 
     def cut_off(self, session: object = EVERY) -> None:
         """Close the connections of all clients, or of one, and let them not connect again until `heal`."""
-        id = session_id(session)
+        id = self._session(session)
         with self._fault("cut_off", session=id) as control:
             control.cut_off(id)
 
-    def heal(self) -> None:
-        """Let the clients that were cut off connect again, and end an ensemble's partition."""
-        with self._fault("heal") as control:
-            control.heal()
+    def heal(self, session: object = EVERY) -> None:
+        """Let the clients that were cut off connect again, and end an ensemble's partition. Or let one client in."""
+        id = last_session_of(session) if is_client(session) else session
+        with self._fault("heal", session=id) as control:
+            if id is EVERY:
+                control.heal()
+            else:
+                control.let_in(id)
 
     def lose_next_answer(self, path: str | None = None, operation: str | None = None) -> None:
         """Carry out the next request, and close its connection in place of the answer. Each call loses one answer.
 
-        With a path, or an operation such as "create" or "set", the next such request is meant.
+        With a path, or an operation such as "create" or "set", the next such request is meant. If none comes, the test
+        fails at its end; without pytest, `reset` or `close` raises FaultError.
         """
         with self._fault("lose_next_answer", *(given for given in (path, operation) if given is not None)) as control:
             control.lose_next_answer(path, operation)
@@ -126,8 +148,46 @@ class Servers(LosesAnswers):
         shown = [repr(each) for each in given]
         if session is not EVERY:
             shown.append(hexadecimal(session) if isinstance(session, int) else repr(session))
-        self._done.append((self._processes.log.stat().st_size, f"{name}({', '.join(shown)})"))
+        line = f"{datetime.now().time().isoformat('milliseconds')} FAULT {name}({', '.join(shown)})"
+        self._done.append((self._processes.log.stat().st_size, line))
         return Noted(control, partial(self._done.remove, self._done[-1]))
+
+    def _session(self, given: object) -> object:
+        """The id of a client's session, or the first part of kazoo's pair. The rest is left to `Control` to judge.
+
+        A client learns of a fault a moment after the call has returned. So that the next call does not depend on that
+        moment, a client whose session has ended is given time to open its next one.
+        """
+        if not is_client(given):
+            is_pair = isinstance(given, tuple) and len(given) == 2 and isinstance(given[1], bytes)
+            return given[0] if isinstance(given, tuple) and is_pair else given
+        control, id = self._control, None
+        for _ in looks(NEW_SESSION_WITHIN):
+            id = last_session_of(given)
+            kept_out = control.switches.all_cut_off or id in control.switches.cut_off
+            if kept_out or not control.has_quorum() or any(each.id == id for each in control.sessions()):
+                break
+        if id is None:
+            raise FaultError("this client has no session: it was not started, was stopped, or has lost its session")
+        return id
+
+    def _unused_faults(self) -> str:
+        """Take back the losses that still wait for their request, and say so. Empty if there is none."""
+        if self.closed or os.getpid() != self._processes.owner or not (unused := self._faults.withdraw_losses()):
+            return ""
+        calls = [f"lose_next_answer({', '.join(repr(each) for each in loss if each)})" for loss in unused]
+        lines = [f"{', '.join(calls)} has lost no answer: no such request came, so that fault was not tested."]
+        if passed := self._faults.passed_requests():
+            lines += ["Among the requests that came:", *(f"    {request}" for request in passed)]
+        return "\n".join([*lines, HOW_PATHS_MATCH] if any(path for path, _ in unused) else lines)
+
+    def _thaw(self) -> None:
+        """Resume paused servers after a test, or each client that a fixture stops would wait for its timeout."""
+        for child in self._processes.children.values():
+            child.resume()
+
+    def _has_sessions(self) -> bool:
+        return not self._control.has_quorum() or bool(self.sessions)
 
     @property
     def _control(self) -> Control:
@@ -143,9 +203,12 @@ class Servers(LosesAnswers):
         """End all sessions and faults, and empty the tree. Servers that were killed or paused serve again.
 
         A client that still runs finds its session expired, and may open a new one. With `new_ports` it cannot: `hosts`
-        changes then.
+        changes then. If a `lose_next_answer` has not happened, this raises FaultError after the reset.
         """
+        unused = self._unused_faults()
         self._reset(self._processes.settings, new_ports)
+        if unused:
+            raise FaultError(unused)
 
     def begin_again(self, settings: Mapping[str, object]) -> None:
         """Reset for another test: on new ports, and with these settings in place of the present ones."""
@@ -166,7 +229,7 @@ class Servers(LosesAnswers):
                 processes.start_afresh()
                 self._await_start(may_move=new_ports)
         except BaseException:
-            self.close()  # half a reset must not reach the next test
+            self._processes.close()  # half a reset must not reach the next test
             raise
         self._done.clear()
         self._log_begins = processes.log.stat().st_size
@@ -197,8 +260,13 @@ class Servers(LosesAnswers):
             processes.start_afresh()
 
     def close(self) -> None:
-        """End the servers, and remove their folder."""
-        self._processes.close()
+        """End the servers, and remove their folder. Then raise FaultError if a `lose_next_answer` has not happened."""
+        try:
+            unused = self._unused_faults()
+        finally:
+            self._processes.close()
+        if unused:
+            raise FaultError(unused)
 
     @property
     def closed(self) -> bool:
@@ -220,8 +288,13 @@ class Noted:
             raise FaultError(str(error)) from None
 
 
-def session_id(given: object) -> object:
-    """The id of a client's session, or the first part of kazoo's pair. Anything else is left to `Control` to judge."""
-    given = getattr(given, "client_id", given)
-    is_pair = isinstance(given, tuple) and len(given) == 2 and isinstance(given[1], bytes)
-    return given[0] if isinstance(given, tuple) and is_pair else given
+def is_client(given: object) -> bool:
+    return hasattr(given, "client_id")
+
+
+def last_session_of(client: object) -> int | None:
+    """The id of a client's session, also while it is not connected. Then `client_id` is None, in kazoo and in ours."""
+    if pair := getattr(client, "client_id", None):
+        return int(pair[0])
+    ours = getattr(getattr(client, "cnxn", None), "session", None)
+    return getattr(client, "_session_id", None) or getattr(ours, "id", None) or None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, server_of
+from consensus_lab.zookeeper.serve.faults.arguments import server_of
 from consensus_lab.zookeeper.testing.ports import HOST
 from consensus_lab.zookeeper.testing.servers import Servers
 
@@ -23,12 +23,9 @@ class Ensemble(Servers):
     def leader(self) -> int:
         """The number of the leader. Waits for an election to end. Raises FaultError if no majority can hold one."""
         self._control.settle()
-        leader = self._control.leader()
-        if leader is None:
-            raise FaultError(
-                f"there is no leader, because there is no quorum: {self._outages()}. A leader needs "
-                f"{len(self.servers) // 2 + 1} of the {len(self.servers)} servers; call restart, resume or heal"
-            )
+        while (leader := self._control.leader()) is None:
+            self._control.demand_quorum("there is no leader")
+            self._control.settle()
         return leader
 
     @property
@@ -37,48 +34,53 @@ class Ensemble(Servers):
         self._control.settle()
         return [sid for sid, state in self._control.states().items() if state.mode == "follower"]
 
-    def host_of(self, server: int) -> str:
+    def host_of(self, server: int | str) -> str:
         """The address of one server, for a client that shall use no other."""
-        return f"{HOST}:{self._processes.client_ports[server_of(server, self.servers)]}"
+        return f"{HOST}:{self._processes.client_ports[self._number(server)]}"
 
-    def kill(self, server: int) -> None:
+    def kill(self, server: int | str) -> None:
         """End a server at once, as kill -9 does. Its data stays for `restart`."""
+        server = self._number(server)
         with self._fault("kill", server) as control:
             control.kill(server)
 
-    def restart(self, server: int) -> None:
+    def stop(self, server: int | str) -> None:
+        """Shut a server down cleanly. Its data stays for `restart`."""
+        server = self._number(server)
+        with self._fault("stop", server) as control:
+            control.stop(server)
+
+    def restart(self, server: int | str) -> None:
         """Start a server again on the same ports, with its data. If it runs, it is shut down first."""
+        server = self._number(server)
         with self._fault("restart", server) as control:
             control.restart(server)
 
-    def pause(self, server: int) -> None:
+    def pause(self, server: int | str) -> None:
         """Freeze a server, as a long garbage collection would: its connections stay open, but it does not answer."""
+        server = self._number(server)
         with self._fault("pause", server) as control:
             control.pause(server)
 
-    def resume(self, server: int) -> None:
+    def resume(self, server: int | str) -> None:
         """Let a server go on after `pause`."""
+        server = self._number(server)
         with self._fault("resume", server) as control:
             control.resume(server)
 
-    def partition(self, *sides: int | Iterable[int]) -> None:
+    def partition(self, *sides: int | str | Iterable[int]) -> None:
         """Let servers reach only those on their own side, until `heal`. Clients still reach every server.
 
         `partition([1], [2, 3])` names both sides. The servers that are not named form one more side, so
         `partition(zookeeper.leader)` cuts off the leader.
         """
+        sides = tuple(self._number(side) if isinstance(side, str) else side for side in sides)
         with self._fault("partition", *sides) as control:
             control.partition(*sides)
 
-    def _outages(self) -> str:
-        """Say which servers are missing, and why."""
-        children = self._processes.children.items()
-        told = [
-            f"server {sid} is {'paused' if it.runs else 'down'}" for sid, it in children if it.paused or not it.runs
-        ]
-        if self._control.sides:
-            told.append(f"the partition has the sides {' and '.join(map(str, self._control.sides))}")
-        return ", ".join(told)
+    def _number(self, server: object) -> int:
+        """The number of a server, which may be given as "leader"."""
+        return self.leader if server == "leader" else server_of(server, self.servers)
 
     def _empty(self, *, changed: bool, new_ports: bool) -> bool:
         """Give each server an empty tree at the same zxid. The leader stays, so no election is waited for.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from consensus_lab.zookeeper.serve.faults.arguments import server_of
 from consensus_lab.zookeeper.serve.faults.child import Down
 from consensus_lab.zookeeper.testing.servers import Servers
 
@@ -15,31 +16,45 @@ ONLY = 1  # its number
 class Server(Servers):
     """A standalone server. It keeps its tree in memory, so writes do not wait for a disk."""
 
-    def kill(self) -> None:
+    @property
+    def port(self) -> int:
+        """The port in `hosts`, for a client that takes host and port apart."""
+        return self._processes.client_ports[ONLY]
+
+    def stop(self, server: int = ONLY) -> None:
+        """The same as `kill`: this server has no disk on which the two would differ."""
+        self.kill(server)
+
+    def kill(self, server: int = ONLY) -> None:
         """End the server. Its clients cannot connect until `restart`."""
+        server_of(server, [ONLY])
         with self._fault("kill") as control:
             self._save()
             control.kill(ONLY)
 
-    def restart(self) -> None:
+    def restart(self, server: int = ONLY) -> None:
         """Start the server again on the same port, with its tree and its sessions. If it runs, it is ended first."""
+        server_of(server, [ONLY])
         with self._fault("restart") as control:
             self._save()
             control.kill(ONLY)
             control.start(ONLY)
 
-    def pause(self) -> None:
+    def pause(self, server: int = ONLY) -> None:
         """Freeze the server: its connections stay open, but it does not answer."""
+        server_of(server, [ONLY])
         with self._fault("pause") as control:
             control.pause(ONLY)
 
-    def resume(self) -> None:
+    def resume(self, server: int = ONLY) -> None:
         """Let the server go on after `pause`."""
+        server_of(server, [ONLY])
         with self._fault("resume") as control:
             control.resume(ONLY)
 
     def _save(self) -> None:
         """Let the server stop serving, and write down what a real one would have on its disk."""
+        self._control.expect_clients_back()
         with suppress(Down):
             self._processes.children[ONLY].ask("save")
 

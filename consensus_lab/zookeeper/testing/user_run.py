@@ -11,10 +11,11 @@ import sys
 import sysconfig
 import threading
 import traceback
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
 from traceback import FrameSummary
+from types import FrameType
 from typing import Any
 
 from consensus_lab.language.sentences import tr
@@ -24,12 +25,16 @@ __tracebackhide__ = True  # pytest shows the user's frames, not these
 Test = Callable[[str], object]
 """Takes the addresses of the servers. It may be an `async def`."""
 
+OURS = str(Path(__file__).parents[2])
 LIBRARIES = (
     *(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib")),
-    str(Path(__file__).parents[2]),
+    OURS,
     "<frozen",
 )
 """Where code lies that the user did not write."""
+
+NO_REQUESTS = ("start", "_retry", "_session_callback", "_make_state_change")
+"""Functions of kazoo's client in which a thread can be for long without a request of its own."""
 
 STOPPING, ENDING = 15.0, 2.0
 """The most seconds to wait for the clients that a run has left behind, and then for its own thread if that hangs."""
@@ -64,17 +69,34 @@ class UserRun:
             self.error = self._raised
             self.frames = _of_user(traceback.extract_tb(innermost(self.error).__traceback__))
 
-    def where(self) -> FrameSummary | None:
-        """The user's line that runs or waits now."""
-        return next(reversed(self._stack()), None)
+    def where(self, session: int) -> FrameSummary | None:
+        """The user's line that waits for an answer in this session. None if several may, or none: a guess misleads."""
+        tops = sys._current_frames()
+        stacks = [_of_user(traceback.extract_stack(top)) for top in tops.values() if _calls_kazoo(top, session)]
+        if not stacks and self._task is not None:
+            stacks = self._tasks_that_ask(self._task)
+        elif not stacks and (top := tops.get(self._thread.ident or 0)):  # it may wait for a program that it has started
+            waits = any(frame.f_globals.get("__name__") == "subprocess" for frame, _ in traceback.walk_stack(top))
+            stacks = [self._stack()] if waits else []
+        return stacks[0][-1] if len(stacks) == 1 and stacks[0] else None
 
-    def clean_up(self, ports: list[int], clients_left: bool) -> None:
+    def _tasks_that_ask(self, main: asyncio.Task[Any]) -> list[list[FrameSummary]]:
+        """The user's frames of each task that waits in our client. Of a test without further tasks, its own."""
+        chains = [_chain(task.get_coro()) for task in asyncio.all_tasks(main.get_loop()) if task is not main]
+        chains = [chain for chain in chains if _of_user(chain)]
+        if not chains:
+            return [self._stack()]
+        chains.append(_chain(self._awaited))
+        return [_of_user(chain) for chain in chains if any(frame.filename.startswith(OURS) for frame in chain)]
+
+    def clean_up(self, ports: Collection[int], clients_left: bool, spared: Collection[object]) -> None:
         """Cancel a coroutine that hangs, and stop kazoo's clients of these ports, which wakes most calls that hang."""
         if self.hung and self._task is not None:
             with suppress(RuntimeError):  # it has ended just now
                 self._task.get_loop().call_soon_threadsafe(self._task.cancel)
         if clients_left:
-            stopping = threading.Thread(target=_stop_kazoo, args=[ports], daemon=True)  # a watcher may hang, too
+            # in a thread, because a watcher may hang, too
+            stopping = threading.Thread(target=_stop_kazoo, args=[ports, spared], name="zookeeper test", daemon=True)
             stopping.start()
             stopping.join(STOPPING)
         if self._thread.is_alive():
@@ -101,12 +123,26 @@ class UserRun:
         """A coroutine that waits is on no thread's stack: its frames are found by following what it awaits."""
         top = sys._current_frames().get(self._thread.ident or 0)
         frames = _of_user(traceback.extract_stack(top)) if top else []
-        waiting, awaited = [], self._awaited
-        while frame := getattr(awaited, "cr_frame", None):
-            waiting.append((frame, frame.f_lineno))
-            awaited = getattr(awaited, "cr_await", None)
-        chain = _of_user(traceback.StackSummary.extract(iter(waiting)))
-        return max(frames, chain, key=len)
+        return max(frames, _of_user(_chain(self._awaited)), key=len)
+
+
+def _chain(awaited: object) -> list[FrameSummary]:
+    """The frames of a coroutine, and of those that it awaits."""
+    waiting = []
+    while frame := getattr(awaited, "cr_frame", None):
+        waiting.append((frame, frame.f_lineno))
+        awaited = getattr(awaited, "cr_await", None)
+    return traceback.StackSummary.extract(iter(waiting))
+
+
+def _calls_kazoo(top: FrameType, session: int) -> bool:
+    """Whether a thread is inside a method of the kazoo client with this session, or of one of its transactions."""
+    for frame, _ in traceback.walk_stack(top):
+        if frame.f_globals.get("__name__") == "kazoo.client" and frame.f_code.co_name not in NO_REQUESTS:
+            owner = frame.f_locals.get("self")
+            if getattr(getattr(owner, "client", owner), "_session_id", None) == session:
+                return True
+    return False
 
 
 def innermost(error: BaseException) -> BaseException:
@@ -118,13 +154,16 @@ def _of_user(frames: Iterable[FrameSummary]) -> list[FrameSummary]:
     return [f for f in frames if not f.filename.startswith(LIBRARIES) and "site-packages" not in f.filename]
 
 
-def _stop_kazoo(ports: list[int]) -> None:
-    """A kazoo client that nobody stops calls its servers for ever, and logs each attempt into later tests."""
+def kazoo_clients() -> list[Any]:
+    """All in this process."""
     kazoo = sys.modules.get("kazoo.client")
-    if kazoo is None:
-        return
-    for client in [each for each in gc.get_objects() if issubclass(type(each), kazoo.KazooClient)]:
+    return [] if kazoo is None else [each for each in gc.get_objects() if issubclass(type(each), kazoo.KazooClient)]
+
+
+def _stop_kazoo(ports: Collection[int], spared: Collection[object]) -> None:
+    """A kazoo client that nobody stops calls its servers for ever, and logs each attempt into later runs and tests."""
+    for client in kazoo_clients():
         with suppress(Exception):  # the user's thread may be closing it, too
-            if any(host == "127.0.0.1" and port in ports for host, port in client.hosts):
+            if client not in spared and any(host == "127.0.0.1" and port in ports for host, port in client.hosts):
                 client.stop()
                 client.close()

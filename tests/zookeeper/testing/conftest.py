@@ -5,6 +5,7 @@ from contextlib import ExitStack
 import pytest
 
 from consensus_lab.zookeeper.testing.plugin import Kept
+from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
 
 
 @pytest.fixture(scope="module")

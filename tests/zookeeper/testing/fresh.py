@@ -6,10 +6,12 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+import pytest
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from consensus_lab.zookeeper.testing import FaultError
 from tests.patience import PATIENCE
 
 DAY = 24 * 3600
@@ -40,6 +42,12 @@ def make_a_mess(zookeeper, client: KazooClient) -> None:
     zookeeper.advance_time(365 * DAY)
     zookeeper.lose_next_answer()
     zookeeper.cut_off()
+
+
+def reset_the_mess(zookeeper) -> None:
+    """The reset is done, and then tells of the answer that was never lost."""
+    with pytest.raises(FaultError, match=r"^lose_next_answer\(\) has lost no answer"):
+        zookeeper.reset(new_ports=True)
 
 
 def assert_as_new(zookeeper) -> None:

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from kazoo.client import KazooClient
@@ -16,6 +17,7 @@ from consensus_lab.zookeeper.client.api import again
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.testing import server
 from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, NotTriedWarning
+from tests.zookeeper.testing import fresh
 
 pytestmark = pytest.mark.long
 
@@ -85,6 +87,45 @@ def test_kazoos_lock_passes_although_its_node_has_a_random_name(zookeeper):
     tried = zookeeper.lose_each_answer(lock)
     assert [case.request.type for case in tried.cases] == [request.type for request in tried.requests]
     assert str(tried.cases[-1].request) == "client 1 closes its session"
+
+
+def test_a_request_from_another_thread_has_its_own_line_and_checking_clients_are_stopped(zookeeper, caplog):
+    checkers = []
+
+    def work(client):
+        change = client.transaction()
+        change.create("/done")
+        change.commit()
+
+    def test(hosts):
+        checkers.append(kazoo(zookeeper.hosts))
+        with ThreadPoolExecutor() as pool:
+            pool.submit(work, kazoo(hosts)).result()
+
+    lost = str(failure(zookeeper, test)).split("\n\n")[1].splitlines()
+    assert lost[1].startswith("    client 1 in one transaction asks to create")
+    assert lost[2].endswith(": change.commit()")
+    assert [client.state for client in checkers] == ["LOST"] * 3
+    assert caplog.text == ""
+
+
+def test_a_request_from_another_task_is_not_blamed_on_the_line_that_waits_for_it(zookeeper):
+    async def work(zk):
+        await again(zk.exists, "/a")
+
+    async def test(hosts):
+        async with connect(hosts) as zk:
+            await asyncio.wait([asyncio.create_task(work(zk))])
+
+    where = zookeeper.lose_each_answer(test, only=1).cases[0].request.where
+    assert where is None or where.name == "work"  # None if the task was still running when its answer came
+
+
+def test_a_client_from_before_the_call_is_told_who_has_ended_its_session(zookeeper):
+    with fresh.kazoo(zookeeper.hosts) as older:
+        with pytest.raises(AssertionError, match="lose_each_answer has ended the sessions that were open"):
+            zookeeper.lose_each_answer(lambda hosts: False)
+        assert older.retry(older.exists, "/"), "it is not stopped"
 
 
 def test_the_same_request_is_tried_each_time_it_is_made_also_from_a_running_loop(zookeeper):
@@ -227,7 +268,7 @@ def test_a_program_that_fails_is_a_failure_with_its_output(zookeeper):
     program = (
         "import socket, struct, sys\n"
         "link = socket.create_connection(('127.0.0.1', int(sys.argv[1].split(':')[1]))).makefile('rwb', 0)\n"
-        "for frame in struct.pack('>iqiqi17x', 0, 0, 9000, 0, 16), struct.pack('>iii2s?', 1, 3, 2, b'/a', False):\n"
+        "for frame in struct.pack('>iqiqi17x', 0, 0, 120000, 0, 16), struct.pack('>iii2s?', 1, 3, 2, b'/a', False):\n"
         "    link.write(struct.pack('>i', len(frame)) + frame)\n"
         "    link.read(999) or sys.exit('no answer')\n"
     )

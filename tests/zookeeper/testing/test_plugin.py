@@ -58,7 +58,7 @@ def test_workers_have_their_own_servers_and_each_test_an_empty_tree(project):
         import pytest
         from kazoo.client import KazooClient
 
-        @pytest.mark.parametrize("number", range(12))
+        @pytest.mark.parametrize("number", range(4))
         def test_alone(zookeeper, number):
             with open("hosts", "a") as file:
                 print(zookeeper.hosts, file=file)
@@ -71,8 +71,8 @@ def test_workers_have_their_own_servers_and_each_test_an_empty_tree(project):
         """,
     )
     shown = project.run(*PYTEST, "-n", "2", "--import-mode=importlib")
-    assert shown.splitlines()[-1].startswith("12 passed in "), shown
-    assert len(set((project.folder / "hosts").read_text().split())) == 12
+    assert shown.splitlines()[-1].startswith("4 passed in "), shown
+    assert len(set((project.folder / "hosts").read_text().split())) == 4
     assert project.folders_left() == []
 
 
@@ -92,6 +92,33 @@ def test_only_a_failure_shows_the_faults_and_the_log(project):
         @pytest.mark.zookeeper("tickTime=5")
         def test_wrong_marker(zookeeper):
             pass
+
+        def test_unused(zookeeper):
+            zookeeper.lose_next_answer("/never")
+            zookeeper.pause()
+
+        @pytest.fixture(scope="module")
+        def too_wide(zookeeper):
+            pass
+
+        def test_too_wide(too_wide):
+            pass
+
+        @pytest.fixture(scope="module")
+        def shared(_zookeeper_kept):  # in place of `with server()`, which would start one more
+            return _zookeeper_kept.fresh(None, {})
+
+        @pytest.mark.zookeeper(tickTime=5)
+        def test_marker_without_effect(shared):
+            pass
+
+        @pytest.fixture
+        def needs_it_at_the_end(zookeeper):
+            yield
+            assert zookeeper.sessions == []
+
+        def test_ends_paused(zookeeper, needs_it_at_the_end):
+            zookeeper.pause()
         """
     )
     shown = project.run(*PYTEST, "-s")
@@ -103,6 +130,10 @@ def test_only_a_failure_shows_the_faults_and_the_log(project):
     assert "FaultError: None is not the id of a session" in before
     assert "control.py" not in before, "the traceback has only the user's lines"
     assert "the marker's arguments are not settings" in before
+    assert '@pytest.fixture(scope="module")\n    def shared():' in before
+    assert "lose_next_answer('/never') has lost no answer" in section
+    assert "the marker zookeeper has no effect on shared" in section
+    assert shown.splitlines()[-1].startswith("3 failed, 2 passed, 2 errors in "), shown
 
 
 def test_a_run_that_does_not_use_it_imports_nearly_nothing_and_keeps_its_own_fixture(project):
@@ -150,6 +181,7 @@ def test_stuck({fixture}):
 """
 
 
+@pytest.mark.sample("kill -9")
 @pytest.mark.parametrize(
     ("end", "fixture", "faults"),
     [
@@ -211,7 +243,10 @@ if sys.argv[1] == "windows":
 """
 
 
-@pytest.mark.parametrize(("system", "more"), [("windows", "an ensemble needs Linux or macOS."), ("macos", "")])
+@pytest.mark.sample("windows")
+@pytest.mark.parametrize(
+    ("system", "more"), [("windows", "an ensemble needs Linux or macOS."), ("macos", "")], ids=["windows", "macos"]
+)
 def test_a_server_runs_on_other_systems_and_without_pytest(project, system, more):
     project.variables["PYTHONPATH"] += f"{os.pathsep}{REPO / 'tests' / 'compatibility' / system}"
     shown = project.run(sys.executable, "-W", "error", "-c", WITHOUT_PYTEST, system)

@@ -9,7 +9,7 @@ from kazoo.exceptions import KazooException
 from consensus_lab.zookeeper.testing import FaultError
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.wire import four_letters
-from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess
+from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess, reset_the_mess
 
 pytestmark = pytest.mark.long
 
@@ -31,7 +31,7 @@ def test_a_reset_empties_every_server_without_an_election_also_on_the_disk(three
     before = three.leader, processes_of(three)
     with kazoo(three.hosts) as never_stopped:
         make_a_mess(three, never_stopped)
-        three.reset(new_ports=True)
+        reset_the_mess(three)
         assert (three.leader, processes_of(three)) == before
         assert_as_new(three)
     for server in three.servers:
@@ -44,9 +44,9 @@ def test_a_reset_empties_every_server_without_an_election_also_on_the_disk(three
         assert "zk_digest_mismatches_count\t0\n" in ask(three, server, "mntr")
 
 
-def test_a_reset_in_the_middle_of_writes_lets_none_through(three):
+def test_a_reset_in_the_middle_of_writes_lets_none_through(three, amount):
     processes = processes_of(three)
-    for _ in range(3):
+    for _ in range(amount(1, soak=10)):
         with kazoo(three.host_of(three.leader)) as one, kazoo(three.host_of(three.followers[0])) as other:
             busy, over = threading.Barrier(3), threading.Event()
 
@@ -72,7 +72,7 @@ def test_a_reset_in_the_middle_of_writes_lets_none_through(three):
 def test_the_others_have_a_leader_when_a_fault_returns(three):
     for fault, undo in ((three.pause, three.resume), (three.partition, lambda server: three.heal())):
         old = three.leader
-        fault(old)
+        fault("leader")
         assert len(three.followers) == 1
         assert "Mode: leader" in ask(three, three.leader, "srvr")
         assert three.leader != old

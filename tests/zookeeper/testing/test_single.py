@@ -2,6 +2,7 @@
 
 import asyncio
 import multiprocessing
+import re
 import socket
 import threading
 from unittest import mock
@@ -19,13 +20,9 @@ from consensus_lab.zookeeper.testing.ports import Ports
 from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.wire import four_letters
-from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess
+from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess, reset_the_mess
 
 pytestmark = pytest.mark.long
-
-
-def port_of(zookeeper):
-    return int(zookeeper.hosts.removeprefix("127.0.0.1:"))
 
 
 def once_in(state, client):
@@ -38,10 +35,10 @@ def once_in(state, client):
 @pytest.mark.parametrize("last", ["heal", "pause", "kill"])
 def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
     with kazoo(zookeeper.hosts) as never_stopped:
-        old_port = port_of(zookeeper)
+        old_port = zookeeper.port
         make_a_mess(zookeeper, never_stopped)
         getattr(zookeeper, last)()
-        zookeeper.reset(new_ports=True)
+        reset_the_mess(zookeeper)
         assert_as_new(zookeeper)
         with pytest.raises(ConnectionRefusedError):
             four_letters(old_port, "ruok")
@@ -49,6 +46,7 @@ def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
             other_worker.bind(("127.0.0.1", old_port))
 
 
+@pytest.mark.sample("heal")
 @pytest.mark.parametrize("last", ["heal", "kill"])
 def test_after_a_reset_on_the_same_port_a_client_learns_that_its_session_is_over(zookeeper, last):
     hosts = zookeeper.hosts
@@ -66,22 +64,84 @@ def test_a_restart_keeps_the_port_the_tree_and_the_sessions(zookeeper):
     with kazoo(zookeeper.hosts) as client:
         _, before = client.create("/mine", b"data", ephemeral=True, include_data=True)
         zookeeper.kill()
+        with pytest.raises(FaultError, match="cannot be listed, because the server is down: restart it"):
+            _ = zookeeper.sessions
         with pytest.raises(ConnectionRefusedError):
-            four_letters(port_of(zookeeper), "ruok")
-        zookeeper.restart()
+            four_letters(zookeeper.port, "ruok")
+        zookeeper.restart(1)
+        assert zookeeper.advance_time(10 * PATIENCE).sessions == [], "its client is waited for"
         assert client.retry(client.get, "/mine") == (b"data", before)
         assert client.client_id[0] == before.ephemeralOwner
         assert client.set("/mine", b"later").mzxid > before.mzxid
 
 
-@pytest.mark.parametrize("given", [lambda it: it, lambda it: it.client_id, lambda it: it.client_id[0]])
-def test_a_session_is_named_by_its_client_or_its_id(zookeeper, given):
+@pytest.mark.parametrize("given", ["client", "client_id", "id", "item of sessions", "path"])
+def test_a_session_is_named_as_people_have_it(zookeeper, given):
     with kazoo(zookeeper.hosts) as client, kazoo(zookeeper.hosts) as other:
         client.create("/mine", ephemeral=True)
         id = client.client_id[0]
-        zookeeper.expire_session(given(client))
+        names = {"client": client, "client_id": client.client_id, "id": id, "path": "/mine"}
+        zookeeper.expire_session(names.get(given, zookeeper.sessions[0]))
         assert other.exists("/mine") is None
-        assert f"FAULT expire_session({id:#x})" in zookeeper.log
+        assert re.search(rf"^[\d:.]{{12}} FAULT expire_session\(.*({id:#x}|/mine)", zookeeper.log, re.M)
+
+
+def test_one_fault_after_another_does_not_depend_on_what_the_client_has_noticed(zookeeper):
+    with kazoo(zookeeper.hosts) as client:
+        first, away = client.client_id[0], once_in(KazooState.SUSPENDED, client)
+        assert [zookeeper.drop_connections(client) for _ in range(3)] == [1, 1, 1]
+        zookeeper.cut_off(client)
+        assert away.wait(PATIENCE)
+        zookeeper.expire_session(client)
+        assert zookeeper.sessions == []
+        zookeeper.heal(client)
+        zookeeper.expire_session(client)  # the one that it is about to open
+        assert zookeeper.drop_connections(client) == 1
+        assert len(set(re.findall(r"expire_session\((\w+)", zookeeper.log)) - {hex(first)}) == 1
+
+
+def test_our_client_is_known_also_while_it_is_not_connected(zookeeper):
+    async def program():
+        async with connect(zookeeper.hosts) as zk:
+            zookeeper.cut_off(zk)
+            while zk.connected:  # noqa: ASYNC110 - it reads the end of its connection in a few turns
+                await asyncio.sleep(0)
+            zookeeper.expire_session(zk)
+            assert zookeeper.sessions == []
+            zookeeper.heal()
+
+    asyncio.run(program())
+
+
+def test_a_paused_server_gives_no_false_answer_and_does_drop_its_clients(zookeeper):
+    with kazoo(zookeeper.hosts) as client:
+        away = once_in(KazooState.SUSPENDED, client)
+        zookeeper.pause()
+        for call in (
+            lambda: zookeeper.sessions,
+            lambda: zookeeper.advance_time(600),
+            lambda: zookeeper.expire_session(client),
+        ):
+            with pytest.raises(FaultError, match="because the server is paused: resume it first"):
+                call()
+        assert zookeeper.drop_connections(client) == 1
+        assert away.wait(PATIENCE / 2)  # after 2/3 of its timeout it would leave by itself
+        zookeeper.resume()
+        assert len(zookeeper.sessions) == 1
+
+
+def test_a_fault_that_hits_nothing_is_an_error(zookeeper):
+    with pytest.raises(FaultError, match="no connection was dropped, because no client is connected"):
+        zookeeper.drop_connections()
+    with pytest.raises(FaultError, match="1 is a server, and not a session"):
+        zookeeper.cut_off(1)
+    with kazoo(f"{zookeeper.hosts}/zookeeper") as client:
+        zookeeper.lose_next_answer("/job-", "create")
+        client.create("/job-", sequence=True)
+    with pytest.raises(
+        FaultError, match=r"(?s)'/job-', 'create'\) has lost no answer.*create /zookeeper/job-\n.*chroot"
+    ):
+        zookeeper.reset()
 
 
 def test_an_answer_is_lost_and_its_request_is_done(zookeeper):
@@ -112,8 +172,8 @@ def test_faults_work_inside_an_event_loop_and_time_ends_containers_and_ttl_nodes
 
 def test_every_four_letter_word_is_answered(zookeeper):
     for word in set(WORDS) - {"stmk"}:
-        assert "whitelist" not in four_letters(port_of(zookeeper), word)
-    assert four_letters(port_of(zookeeper), "ruok") == "imok"
+        assert "whitelist" not in four_letters(zookeeper.port, word)
+    assert four_letters(zookeeper.port, "ruok") == "imok"
     with kazoo(zookeeper.hosts) as client:
         assert client.server_version()[:2] == (3, 9)
 
@@ -151,7 +211,7 @@ class TestSettings:
 
     @pytest.mark.zookeeper(maxSessionTimeout=200_000)
     def test_markers_add_up_and_the_nearest_wins(self, zookeeper):
-        told = four_letters(port_of(zookeeper), "conf")
+        told = four_letters(zookeeper.port, "conf")
         assert "tickTime=50\n" in told
         assert "maxSessionTimeout=200000\n" in told
         with kazoo(zookeeper.hosts) as client:
@@ -166,7 +226,7 @@ class TestSettings:
 def test_the_next_test_has_the_usual_settings_again(zookeeper):
     zookeeper.begin_again({"tickTime": 50})
     zookeeper.begin_again({})
-    assert "tickTime=200\n" in four_letters(port_of(zookeeper), "conf")
+    assert "tickTime=200\n" in four_letters(zookeeper.port, "conf")
 
 
 @pytest.mark.parametrize(
@@ -204,8 +264,11 @@ def test_a_start_that_finds_its_port_taken_chooses_another(monkeypatch):
 
     monkeypatch.setattr(Ports, "reserve", stolen_once)
     with server() as zookeeper, thieves[0] as thief:
-        assert port_of(zookeeper) != thief.getsockname()[1]
-        assert four_letters(port_of(zookeeper), "ruok") == "imok"
+        assert zookeeper.port != thief.getsockname()[1]
+        assert four_letters(zookeeper.port, "ruok") == "imok"
+        zookeeper.lose_next_answer()
+        with pytest.raises(FaultError, match="has lost no answer"):
+            zookeeper.close()
     with pytest.raises(RuntimeError, match="has ended: use it inside its with statement"):
         zookeeper.reset()
 

@@ -7,10 +7,9 @@ from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.zookeeper.serve.faults.reports import OPERATIONS
+from consensus_lab.zookeeper.serve.faults.reports import OPERATIONS, UNSIGNED, SessionInfo
 
 LONGEST_ADVANCE = 100 * 365 * 24 * 3600  # seconds
-UNSIGNED = 1 << 64
 OTHER_NAMES = {"setdata": "set", "getdata": "get", "ls": "get_children", "stat": "exists", "transaction": "multi"}
 """Operations as Java's client, zkCli and kazoo name them, in lower case and without underscores."""
 
@@ -19,23 +18,20 @@ class FaultError(BadInput):
     """A fault cannot be done as it was asked for."""
 
 
-def hexadecimal(session: int) -> str:
-    """A session's id as servers print it."""
-    return f"{session % UNSIGNED:#x}"
-
-
 def session_of(given: object) -> int:
-    """The id of a session: from a number, from hexadecimal text, or from kazoo's pair of id and password."""
+    """The id of a session: from a number, hexadecimal text, a SessionInfo, or kazoo's pair of id and password."""
+    if isinstance(given, SessionInfo):
+        return given.id
     id = given[0] if isinstance(given, tuple | list) and len(given) == 2 and isinstance(given[1], bytes) else given
     if isinstance(id, str):
         with suppress(ValueError):  # in hexadecimal, an id has at most 16 digits; in decimal, 17 or more
             id = int(id, 10 if id.lstrip("-").isdecimal() and len(id) > 16 else 16)
     if isinstance(id, int) and not isinstance(id, bool):
         return (id + UNSIGNED // 2) % UNSIGNED - UNSIGNED // 2
-    why = ": a client that is not connected has none, so read it before the fault" if given is None else ""
+    why = ": a client's client_id is None while it is not connected, so give the client itself" * (given is None)
     raise FaultError(
-        f"{given!r} is not the id of a session{why}. Give a number, text such as '0x100007f3a2c0000', or kazoo's "
-        "zk.client_id"
+        f"{given!r} is not the id of a session{why}. Give a client, its client_id, an item of .sessions, an id such "
+        "as '0x100007f3a2c0000', or the path of an ephemeral node"
     )
 
 

@@ -7,6 +7,7 @@ token: an empty file, which all servers know. The server that manages to delete 
 from __future__ import annotations
 
 import os
+import socket
 import struct
 import time
 from collections.abc import Iterator
@@ -25,6 +26,7 @@ NAMES = {OpCode[kind]: name for name, kinds in OPERATIONS.items() for kind in ki
 UNCOUNTED = {OpCode.ping, OpCode.auth, OpCode.sasl, OpCode.set_watches, OpCode.set_watches2, OpCode.close_session}
 """Requests that keep up a connection or end it. The client's library sends them, and not the user's program."""
 COUNTED = {kind: NAMES.get(kind, kind.name) for kind in OpCode if kind not in UNCOUNTED}
+MOST_NOTED = 8  # requests that have passed, and clients that are ahead
 GIVES_UP = 2 / 3
 """The part of its timeout after which a client takes a silent server for dead. It pings twice as often."""
 
@@ -35,11 +37,16 @@ class ClientFaults:
     def __init__(self) -> None:
         self.switches = Switches()
         self.lost: list[LostAnswer] = []
+        self.passed: dict[str, None] = {}  # the first requests that no waiting loss was meant for
+        self.ahead: dict[int, int] = {}  # by session: the zxid of a client that has seen more than this server
+        self.is_paused = False
         self.open: set[FaultyClient] = set()
         self._dropped: dict[int, float] = {}  # by session: when this server has closed its connection
 
     def switch(self, switches: Switches) -> None:
         """Take new switches, and drop the clients that are cut off now."""
+        if switches.losses != self.switches.losses:
+            self.passed.clear()
         self.switches = switches
         for client in list(self.open):
             if self.keeps_out(client.session):
@@ -78,6 +85,8 @@ class ClientFaults:
                 with suppress(OSError):  # another server was first
                     os.unlink(token)
                     return LostAnswer(session, *parts[0])
+        if len(self.passed) < MOST_NOTED:
+            self.passed[" ".join(parts[0]).strip()] = None
         return None
 
 
@@ -126,6 +135,9 @@ class FaultyClient(Client):
 
     def drop(self) -> None:
         """Close the connection. Nothing more is read from it or sent on it."""
+        if self._faults.is_paused and self._transport is not None:  # the event loop would close it only afterwards
+            with suppress(OSError, AttributeError), self._transport.get_extra_info("socket").dup() as same:
+                same.shutdown(socket.SHUT_RDWR)
         if self.connection is not None:
             self.connection.out.clear()
             self.connection.close()
@@ -169,14 +181,22 @@ class FaultyClient(Client):
             if end > len(data):
                 break
             if self._asks_for is None:
-                self._asks_for = session_in(bytes(data[at + LENGTH.size : end]))
-                self._faults.open.add(self)
+                self._note_greeting(bytes(data[at + LENGTH.size : end]))
             elif self._faults.switches.losses:
                 _, xid, type = HEADER.unpack_from(data, at)
                 lost = self._faults.takes_token(self.session, type, bytes(data[at + HEADER.size : end]))
                 self._doomed = (xid, lost) if lost else None
             at = end
         return at
+
+    def _note_greeting(self, greeting: bytes) -> None:
+        self._asks_for, ahead = 0, self._faults.ahead
+        self._faults.open.add(self)
+        with suppress(JuteError):  # the server will refuse it
+            request = decode_greeting(greeting)[0]
+            self._asks_for = request.session_id
+            if len(ahead) < MOST_NOTED and self._service.core.database.tree.is_older_than(request.last_zxid_seen):
+                ahead[request.session_id] = request.last_zxid_seen
 
     # -- answers -------------------------------------------------------------------------------------------------------
 
@@ -193,14 +213,6 @@ class FaultyClient(Client):
                     self._faults.lost.append(lost._replace(session=self.session))
             self._is_greeted = True
         super().deliver()
-
-
-def session_in(greeting: bytes) -> int:
-    """The session that a client asks for in its first frame. 0 for a new one."""
-    try:
-        return decode_greeting(greeting)[0].session_id
-    except JuteError:
-        return 0
 
 
 def answer_at(data: bytes, xid: int, *, skip_first: bool) -> int | None:

@@ -7,41 +7,34 @@ behalf of its parent. The waiting is all here: `Control` asks for the servers' s
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from consensus_lab.zookeeper.serve.faults import arguments
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, hexadecimal
-from consensus_lab.zookeeper.serve.faults.child import PATIENCE, Child, Down
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError
+from consensus_lab.zookeeper.serve.faults.child import Child, Down
+from consensus_lab.zookeeper.serve.faults.looking import Looking, looks
 from consensus_lab.zookeeper.serve.faults.reports import (
-    LEADING,
     RETURN_WITHIN,
     SERVING,
+    Advanced,
     LostAnswer,
     SessionInfo,
-    State,
     Switches,
+    hexadecimal,
 )
 
 __all__ = ["Advanced", "Control", "FaultError"]
 
-FIRST_LOOK, LAST_LOOK = 0.001, 0.02  # seconds between two looks at the servers: at first, and at most
 IMPATIENCE = (1, 2, 4, 8)  # seconds after which servers that do not serve begin anew
 EVERY = object()
 """All clients. None cannot mean that: it is the `client_id` of a kazoo client that is not connected."""
 
 
-class Advanced(NamedTuple):
-    """What has ended while time was moved on."""
-
-    sessions: list[int]
-    nodes: list[str]  # containers and TTL nodes
-
-
-class Control:
+class Control(Looking):
     """The faults of these servers, by their numbers. Wrong arguments raise FaultError. `folder` is for small files.
 
     In a real partition or pause, the other servers wait for syncLimit ticks before they act. If `hurried`, they act at
@@ -49,31 +42,22 @@ class Control:
     """
 
     def __init__(self, children: Mapping[int, Child], folder: Path, *, hurried: bool = True) -> None:
-        self.children = children
-        self.patience = PATIENCE  # seconds after which a call that waits raises TimeoutError
+        super().__init__(children)
         self.switches = Switches()  # those that are the same for all servers
-        self.sides: list[list[int]] = []  # of the partition, if there is one
         self._hurried = hurried
+        self._expected: set[int] = set()  # the sessions whose clients a fault may have sent away
         self._tokens = (folder / f"answer-to-lose-{number}" for number in count(1))
         self._lost: list[LostAnswer] = []
         self._lock = threading.RLock()
 
     # -- looking -------------------------------------------------------------------------------------------------------
 
-    def states(self) -> dict[int, State]:
-        """The state of each server that runs and is not paused."""
-        return {sid: State(*told) for sid, told in self._ask_all("state").items()}
-
-    def leader(self) -> int | None:
-        """The server that leads a majority now. One that is cut off from it does not count, whatever it believes."""
-        states = self.states()
-        return next((sid for sid in self._majority(states) if states[sid].mode in LEADING), None)
-
     def settle(self) -> None:
         """Wait until the side with a majority has a leader and serves clients, and no other side does.
 
-        A fault may leave a server with a leader that leads no more, or with a vote that was lost. It would wait for
-        initLimit, or for up to a minute. That is cut short, but ever more rarely: a slow machine needs its time.
+        A vote from before the fault can elect a server that is paused, cut off or looking again, and a vote can be
+        lost. The server would then wait for initLimit, or for up to a minute. That is cut short, but ever more rarely:
+        a slow machine needs its time.
         """
         for seconds in IMPATIENCE:
             if any(self._is_at_rest() for _ in looks(seconds)):
@@ -81,20 +65,29 @@ class Control:
             self._ask_all("lose_patience")
         self._wait(self._is_at_rest, "the servers have not agreed on a leader")
 
-    def sessions(self) -> list[SessionInfo]:
-        """The sessions that have not ended, in the order of their ids."""
-        states = self.states()
-        where = {id: sid for sid, told in self._ask_all("connections", paused=True).items() for id in told[0]}
-        known = self._ask_all("sessions")
-        asked = sorted(self._majority(states) or states, key=lambda sid: states[sid].zxid)
-        found = {told[0]: told for sid in asked for told in known.get(sid, ())}
-        return [SessionInfo(id, timeout, where.get(id), tuple(paths)) for id, timeout, paths in sorted(found.values())]
-
     def lost_answers(self) -> list[LostAnswer]:
         """The requests whose answers `lose_next_answer` has lost so far."""
         with self._lock:
-            self._lost += [LostAnswer(*told) for lost in self._ask_all("take_lost").values() for told in lost]
+            taken = self._ask_all("take_lost", paused=True).values()
+            self._lost += [LostAnswer(*told) for lost in taken for told in lost]
             return list(self._lost)
+
+    def waiting_losses(self) -> list[tuple[str, str | None, str | None]]:
+        """The calls of `lose_next_answer` whose request has not come yet, as in `Switches`."""
+        return [loss for loss in self.switches.losses if Path(loss[0]).exists()]
+
+    def passed_requests(self) -> list[str]:
+        """The first requests since the last `lose_next_answer` that were not the one it waits for."""
+        return list(dict.fromkeys(each for told in self._ask_all("passed", paused=True).values() for each in told))
+
+    def withdraw_losses(self) -> list[tuple[str | None, str | None]]:
+        """Lose no more answers. Returns the path and operation of each loss that has not happened."""
+        withdrawn = []
+        for token, path, operation in self.switches.losses:
+            with suppress(FileNotFoundError):  # a server has taken it
+                Path(token).unlink()
+                withdrawn.append((path, operation))
+        return withdrawn
 
     # -- clients -------------------------------------------------------------------------------------------------------
 
@@ -103,8 +96,8 @@ class Control:
 
         Afterwards its ephemeral nodes are gone on every server that follows the leader, and their watchers are told.
         """
-        found = self._find(session)
-        self._demand_leader("a session expires")
+        self.demand_quorum("no session can expire")
+        found = self._find(self.id_of(session))
 
         def is_over() -> bool:
             self._ask_all("expire", found.id)  # again and again, because the leader may change
@@ -114,17 +107,27 @@ class Control:
         return found
 
     def drop_connections(self, session: object = EVERY) -> int:
-        """Close the connections of all clients, or of one. Sessions stay. Returns the number of connections."""
-        id = None if session is EVERY else self._find(session).id
+        """Close the connections of all clients, or of one. Sessions stay. Returns the number of connections.
+
+        A client that an earlier fault has just dropped is waited for, or chance would decide whether this one hits it.
+        """
+        id = None if session is EVERY else self.id_of(session)
+        self._alive(id)
+        self.expect_clients_back()
         return sum(self._ask_all("drop", id, paused=True).values())
 
     def cut_off(self, session: object = EVERY) -> None:
         """Close the connections of all clients, or of one, and let them not connect again until `heal`."""
         with self._lock:
+            self.expect_clients_back()
             if session is EVERY:
                 self.switch(all_cut_off=True)
             else:
-                self.switch(cut_off=[*self.switches.cut_off, self._find(session).id])
+                self.switch(cut_off=[*self.switches.cut_off, self.id_of(session)])
+
+    def expect_clients_back(self) -> None:
+        """Before a fault: note who is connected. A server that is killed cannot tell whom it has dropped."""
+        self._expected |= {id for told in self._ask_all("connections", paused=True).values() for id in told[0]}
 
     def lose_next_answer(self, path: object = None, operation: object = None) -> None:
         """Carry out the next request, and close its connection in place of the answer. Each call loses one answer.
@@ -136,8 +139,7 @@ class Control:
         with self._lock:
             token = next(self._tokens)
             token.touch()
-            waiting = [loss for loss in self.switches.losses if Path(loss[0]).exists()]
-            self.switch(losses=[*waiting, (str(token.absolute()), *chosen)])
+            self.switch(losses=[*self.waiting_losses(), (str(token.absolute()), *chosen)])
 
     # -- time ----------------------------------------------------------------------------------------------------------
 
@@ -145,11 +147,11 @@ class Control:
         """Let time pass at once. Clients that are connected keep their sessions, because they would have pinged.
 
         The sessions of all others grow older, and expire if their timeout is over. Then the TTL nodes and containers
-        that are due are deleted, also those that become empty by that. Without a leader only the clock moves: a new
-        leader gives each session its whole timeout again.
+        that are due are deleted, also those that become empty by that. Only a leader can do all that.
         """
         ms = arguments.milliseconds_of(seconds)
         with self._lock:
+            self.demand_quorum("time cannot end a session or a node")
             if any(ms >= state.patience * 1000 for state in self.states().values()):
                 self._give_up_on_the_silent()
                 self.settle()
@@ -161,16 +163,21 @@ class Control:
                 deleted |= dict.fromkeys(sorted(due))
             return Advanced(expired, list(deleted))
 
-    def _alive(self) -> list[int]:
-        """The sessions whose clients are there. One that a fault has just dropped gets a moment to come back."""
+    def _alive(self, awaited: int | None = None) -> list[int]:
+        """The sessions whose clients are there. Those that a fault has just dropped get a moment to come back.
+
+        If one session is `awaited`, the others do not.
+        """
         alive: set[int] = set()
         for _ in looks(RETURN_WITHIN):
-            ids = {each.id for each in self.sessions()} - set(self.switches.cut_off)
+            ids = {each.id for each in self._known_sessions() if awaited in (None, each.id)}
+            ids = set() if self.switches.all_cut_off else ids - set(self.switches.cut_off)
             told = self._ask_all("connections", paused=True).values()
             alive = {id for _, living, _ in told for id in living}
-            returning = {id for _, _, dropped in told for id in dropped}
-            if self.switches.all_cut_off or not (returning & ids) - alive:
+            returning = self._expected | {id for _, _, dropped in told for id in dropped}
+            if not (returning & ids) - alive:
                 break
+        self._expected -= ids
         return sorted(alive)
 
     def _sweep(self) -> set[str]:
@@ -218,6 +225,15 @@ class Control:
             self.join()
             self.switch(cut_off=(), all_cut_off=False)
 
+    def let_in(self, session: object) -> None:
+        """Let one client that was cut off by its session connect again. The session may have ended meanwhile."""
+        is_path = isinstance(session, str) and session.startswith("/")
+        id = self.id_of(session) if is_path else arguments.session_of(session)
+        with self._lock:
+            if self.switches.all_cut_off or id not in self.switches.cut_off:
+                raise FaultError(f"session {hexadecimal(id)} was not cut off alone; heal without a session ends all")
+            self.switch(cut_off=[other for other in self.switches.cut_off if other != id])
+
     def start(self, server: object) -> None:
         """Start a server that is down, or continue one that is paused."""
         child = self._child(server)
@@ -264,14 +280,14 @@ class Control:
     def clear(self) -> None:
         """End all faults, and set the clock back. Servers that are down stay down, and nothing is waited for."""
         with self._lock:
-            for token, _, _ in self.switches.losses:
-                Path(token).unlink(missing_ok=True)
+            self.withdraw_losses()
             self.switches, self.sides = Switches(leftovers=self.switches.leftovers), []
             self.switch()
             for child in self.children.values():
                 child.resume()
             self.lost_answers()
             self._lost.clear()
+            self._expected.clear()
 
     def switch(self, **changes: Any) -> None:
         """Change some switches, and tell each server how all of them stand."""
@@ -287,14 +303,12 @@ class Control:
     def _changing(self) -> Iterator[None]:
         """Around a change to the servers or their links: wait for its end, and expect the clients back."""
         with self._lock:
-            connected = [id for told in self._ask_all("connections", paused=True).values() for id in told[0]]
+            self.expect_clients_back()
             self.lost_answers()
             yield
             if self._hurried:
                 self._give_up_on_the_silent()
                 self.settle()
-            still = {id for told in self._ask_all("connections", paused=True).values() for id in told[0]}
-            self._ask_all("expect", [id for id in connected if id not in still])
 
     def _give_up_on_the_silent(self) -> None:
         """Let each server act as if it had waited in vain for those that are paused or on another side."""
@@ -305,72 +319,5 @@ class Control:
                     "give_up_on", [other for other, it in self.children.items() if it.paused or other not in side]
                 )
 
-    # -- helpers -------------------------------------------------------------------------------------------------------
-
     def _child(self, server: object) -> Child:
         return self.children[arguments.server_of(server, self.children)]
-
-    def _find(self, session: object) -> SessionInfo:
-        id, sessions = arguments.session_of(session), self.sessions()
-        for each in sessions:
-            if each.id == id:
-                return each
-        known = ", ".join(hexadecimal(each.id) for each in sessions)
-        others = f"there {'are' if len(sessions) > 1 else 'is only'} {known}" if known else "there is no other"
-        raise FaultError(f"there is no session {hexadecimal(id)}: it has ended, or has never begun; {others}")
-
-    def _demand_leader(self, what: str) -> None:
-        if not self._majority(self.states()):
-            raise FaultError(f"{what} only through a leader, and no majority of the servers can elect one now")
-
-    def _side_of(self, sid: int) -> Sequence[int]:
-        return next((side for side in self.sides if sid in side), list(self.children))
-
-    def _majority(self, states: Mapping[int, State]) -> list[int]:
-        """The running servers of the side that has a majority of the votes. Empty if no side has one."""
-        for sid, state in states.items():
-            side = [other for other in self._side_of(sid) if other in states]
-            if not state.voters or 2 * len(set(side) & set(state.voters)) > len(state.voters):
-                return side
-        return []
-
-    def _is_at_rest(self) -> bool:
-        states = self.states()
-        majority = self._majority(states)
-        if any((state.mode in SERVING) != (sid in majority) for sid, state in states.items()):
-            return False
-        leaders = [sid for sid in majority if states[sid].mode in LEADING]
-        return not majority or (len(leaders) == 1 and all(states[sid].leader in (None, *leaders) for sid in majority))
-
-    def _ask_all(self, order: str, *told: Any, paused: bool = False) -> dict[int, Any]:
-        """The answers of the servers that run, by their numbers. Those that are `paused` are asked only if so."""
-        answers = {}
-        for sid, child in self.children.items():
-            if child.runs and (paused or not child.paused):
-                with suppress(Down):
-                    answers[sid] = child.ask(order, *told)
-        return answers
-
-    def _ask_majority(self, order: str, *told: Any) -> Iterator[Any]:
-        """The answers of the side that can commit. A leader on another side would only believe that it acts."""
-        for sid in self._majority(self.states()):
-            with suppress(Down):
-                yield self.children[sid].ask(order, *told)
-
-    def _wait(self, is_done: Callable[[], bool], otherwise: str) -> None:
-        if not any(is_done() for _ in looks(self.patience)):
-            modes = "; ".join(f"server {sid}: {state.mode}" for sid, state in self.states().items())
-            raise TimeoutError(f"{otherwise} within {self.patience:g} s ({modes})")
-
-
-def looks(seconds: float) -> Iterator[None]:
-    """Yield at once, and then after ever longer pauses, until these add up to this time.
-
-    This runs inside a user's test, which may have frozen the clock or mocked `time.sleep`. So it uses neither.
-    """
-    pause, never = FIRST_LOOK, threading.Event()
-    yield
-    while seconds > 0:
-        never.wait(pause)
-        seconds, pause = seconds - pause, min(2 * pause, LAST_LOOK)
-        yield

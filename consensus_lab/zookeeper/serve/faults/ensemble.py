@@ -9,13 +9,23 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import ClassVar
 
-from consensus_lab.zookeeper.serve.faults.child import Child
+from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control
+from consensus_lab.zookeeper.serve.faults.reports import SERVING, State, hexadecimal
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, TypedFaults
-from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble, ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import WORDS, Lines, LocalEnsemble, ServerProcess
 
 PATIENCE = 30.0  # seconds for a typed fault: enough to find out that a leader is silent, and to elect another
+SLOW = 0.5  # seconds after which a person is told that a fault is under way
 WRITTEN = {word: f"{word} 2" for word in WORDS} | {"kill": "kill leader", "status": "status", "quit": "quit"}
+NOTES = (
+    "A server is a number or `leader`. A SESSION is an id or an ephemeral node.\n"
+    "The beginning of a word is enough if no other word has it: `k 1` kills server 1."
+)
+EARLIER_CLIENT = (
+    "a client is turned away, because it has seen writes that these servers do not have (session {session}). If it "
+    "was a client of an earlier ensemble, restart it; with --data, clients outlive a restart of the ensemble"
+)
 
 
 @dataclass
@@ -72,8 +82,9 @@ class FaultyEnsemble(LocalEnsemble):
         self.control.switch(leftovers=str(self.folder) if self.is_temporary else "")
         self._faults = TypedFaults(self.control, self.notices)
         self._told_of = 0  # lost answers
+        self._turned_away: set[int] = set()  # the sessions that were told of
 
-    async def run(self, lines: asyncio.StreamReader | None) -> None:
+    async def run(self, lines: Lines | None) -> None:
         try:
             await super().run(lines)
         finally:
@@ -87,7 +98,10 @@ class FaultyEnsemble(LocalEnsemble):
         elif word in FAULT_WORDS:
             before, leader = self.control.sides, str(self.leader or "leader")
             rest = [leader if each == "leader" else each for each in rest]
-            self.say(await asyncio.to_thread(self._faults.do, word, rest))
+            doing = asyncio.ensure_future(asyncio.to_thread(self._faults.do, word, rest))
+            if self.at_terminal and not (await asyncio.wait([doing], timeout=SLOW))[0]:
+                self.say(f"{word}: waiting for the servers and their clients")
+            self.say(await doing)
             if self.control.sides != before:
                 self._record_sides()
         else:
@@ -106,7 +120,7 @@ class FaultyEnsemble(LocalEnsemble):
         rows = [(examples.get(word, word), meaning) for word, meaning in self.words.items() if word not in self.unfit]
         width = max(len(example) for example, _ in rows) + 2
         lines = [f"{example:{width}}{meaning}".replace("\n", "\n" + " " * width) for example, meaning in rows]
-        return "\n".join([*lines, "", "A server is a number or `leader`. A SESSION is an id or an ephemeral node."])
+        return "\n".join([*lines, "", NOTES])
 
     @property
     def leader(self) -> int | None:
@@ -123,12 +137,26 @@ class FaultyEnsemble(LocalEnsemble):
                     return
 
     async def news(self) -> list[str]:
+        told = await asyncio.to_thread(self._earlier_clients)
         if not self.control.switches.losses:
-            return []
+            return told
         lost = (await asyncio.to_thread(self.control.lost_answers))[self._told_of :]
         self._told_of += len(lost)
-        return [self._faults.tell_of(each) for each in lost]
+        return [*told, *map(self._faults.tell_of, lost)]
+
+    def _earlier_clients(self) -> list[str]:
+        """A line for each client that has seen more than the leader. A follower that is only behind is no news."""
+        serving = {sid: self.control.children[sid] for sid, it in self.servers.items() if it.doing in SERVING}
+        new: set[int] = set()
+        with suppress(Down):
+            ahead = [each for child in serving.values() if child.runs for each in child.ask("take_ahead")]
+            if ahead and (leader := self.control.leader()) is not None:
+                last = State(*self.control.children[leader].ask("state")).zxid
+                new = {session for session, seen in ahead if seen > last} - self._turned_away
+        self._turned_away |= new
+        return [EARLIER_CLIENT.format(session=hexadecimal(session)) for session in sorted(new)]
 
     def describe(self) -> str:
         is_cut_off = self._faults.is_cut_off
-        return "; ".join(f"server {sid}: {it.doing}{', cut off' * is_cut_off(sid)}" for sid, it in self.servers.items())
+        roles = [f"server {sid}: {it.doing}{', cut off' * is_cut_off(sid)}" for sid, it in self.servers.items()]
+        return "; ".join([*roles, *self._faults.lasting()])

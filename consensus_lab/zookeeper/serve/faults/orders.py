@@ -56,7 +56,6 @@ class Orders:
         os.dup2(STDERR, STDOUT)  # what a user's rule prints goes to the log
         self._clients = ClientFaults()
         self._links: Links | None = None
-        self._paused = False
         self._arrived: SimpleQueue[bytes] = SimpleQueue()
         self._lines = lines_of(STDIN)
         self._reader: threading.Thread | None = None
@@ -107,7 +106,7 @@ class Orders:
                 return
 
     def _obey(self) -> None:
-        while self._paused or not self._arrived.empty():
+        while self._clients.is_paused or not self._arrived.empty():
             line = self._arrived.get()
             if not line:
                 self.parent_is_gone = True
@@ -142,13 +141,13 @@ class Orders:
             self._links.switch(switches)
 
     def _pause(self) -> None:
-        self._paused = True
+        self._clients.is_paused = True
 
     def _resume(self) -> None:
-        self._paused = False
+        self._clients.is_paused = False
 
     def _stop(self) -> None:
-        self._paused = False
+        self._clients.is_paused = False
         self._server.ended.set()
 
     def _state(self) -> State:
@@ -175,17 +174,20 @@ class Orders:
         alive = [client.session for client in connected if client.is_alive]
         return [client.session for client in connected], alive, self._clients.returning()
 
-    def _expect(self, dropped: Sequence[int]) -> None:
-        """Count these sessions as just dropped: their own server may be gone, and cannot tell."""
-        for session in dropped:
-            self._clients.note_dropped(session)
-
     def _drop(self, session: int | None) -> int:
         return self._clients.drop(session)
 
     def _take_lost(self) -> list[LostAnswer]:
         lost, self._clients.lost = self._clients.lost, []
         return lost
+
+    def _passed(self) -> list[str]:
+        return list(self._clients.passed)
+
+    def _take_ahead(self) -> list[tuple[int, int]]:
+        """The session and the zxid of each client that was turned away, because it has seen more than this server."""
+        ahead, self._clients.ahead = self._clients.ahead, {}
+        return list(ahead.items())
 
     def _expire(self, session: int) -> None:
         sessions.expire(self._server, session)

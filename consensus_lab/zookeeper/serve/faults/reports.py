@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+UNSIGNED = 1 << 64
 LEADING = ("leader", "standalone")
 SERVING = (*LEADING, "follower", "observer")
 RETURN_WITHIN = 3.0
@@ -42,6 +43,11 @@ class SessionInfo(NamedTuple):
     server: int | None  # where its client is connected; None if nowhere
     ephemerals: Sequence[str]
 
+    def __repr__(self) -> str:
+        """The id is in hexadecimal, as in logs and errors."""
+        rest = f"timeout={self.timeout}, server={self.server}, ephemerals={self.ephemerals}"
+        return f"SessionInfo(id={hexadecimal(self.id)}, {rest})"
+
 
 class LostAnswer(NamedTuple):
     """A request that was carried out, and whose client got no answer."""
@@ -49,6 +55,24 @@ class LostAnswer(NamedTuple):
     session: int
     operation: str
     path: str  # of a multi, that of its first part
+
+    def __repr__(self) -> str:
+        return f"LostAnswer(session={hexadecimal(self.session)}, operation={self.operation!r}, path={self.path!r})"
+
+
+class Advanced(NamedTuple):
+    """What has ended while time was moved on."""
+
+    sessions: list[int]
+    nodes: list[str]  # containers and TTL nodes
+
+    def __repr__(self) -> str:
+        return f"Advanced(sessions=[{', '.join(map(hexadecimal, self.sessions))}], nodes={self.nodes})"
+
+
+def hexadecimal(session: int) -> str:
+    """A session's id as servers print it."""
+    return f"{session % UNSIGNED:#x}"
 
 
 OPERATIONS = {

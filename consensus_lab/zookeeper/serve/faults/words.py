@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from consensus_lab.kernel.harmless import shortened
 from consensus_lab.zookeeper.serve.faults import arguments
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, hexadecimal
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError
 from consensus_lab.zookeeper.serve.faults.control import Control
-from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo
+from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo, hexadecimal
 
 FAULT_WORDS = {
     "partition": ("partition 1 | 2 3", "let servers reach only their own group; clients reach all"),
@@ -24,6 +24,7 @@ FAULT_WORDS = {
 """Each word with an example and its meaning."""
 
 UNITS = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
+ALL_CLIENTS = (["all"], ["clients"], ["all", "clients"])
 MOST_NAMED = 5  # paths or sessions in one line
 
 
@@ -44,7 +45,18 @@ class TypedFaults:
         return said
 
     def is_cut_off(self, sid: int) -> bool:
-        return any(sid in group for group in self._apart)
+        """Whether it was cut off from the rest, or the rest has no majority either."""
+        rest = [other for other in self._control.children if not any(other in group for group in self._apart)]
+        return sid not in rest or 2 * len(rest) <= len(self._control.children)
+
+    def lasting(self) -> list[str]:
+        """The faults of clients that are in force, for the line with the status."""
+        switches = self._control.switches
+        told = [f"cut off: {named([hexadecimal(id) for id in switches.cut_off])}"] if switches.cut_off else []
+        if switches.all_cut_off:
+            told = ["cut off: all clients"]
+        waiting = [request(path, operation) for _, path, operation in self._control.waiting_losses()]
+        return [*told, f"answer still to lose: {named(waiting)}"] if waiting else told
 
     @staticmethod
     def tell_of(lost: LostAnswer) -> str:
@@ -62,7 +74,7 @@ class TypedFaults:
         return self._split(sides)
 
     def _cut(self, rest: Sequence[str]) -> str:
-        if list(rest) == ["clients"]:
+        if list(rest) in ALL_CLIENTS:
             self._control.cut_off()
             return "all clients are disconnected, and cannot connect until `heal`"
         if len(rest) == 1 and rest[0].startswith(("/", "0x")):
@@ -78,10 +90,15 @@ class TypedFaults:
 
     def _heal(self, rest: Sequence[str]) -> str:
         switches = self._control.switches
-        if rest and list(rest) not in (["all"], ["clients"]):
+        if len(rest) == 1 and rest[0].startswith(("/", "0x")):
+            self._control.let_in(rest[0])
+            return "that client can connect again"
+        if rest and list(rest) not in ALL_CLIENTS:
             servers = list(map(self._server, rest))
             if not any(map(self.is_cut_off, servers)):
                 return f"server {servers[0]} is not cut off: nothing to heal"
+            if self._without(servers) == self._apart:
+                return f"the others were cut off from server {servers[0]}: heal one of them, or type heal alone"
             return self._split(self._without(servers))
         told = [self._split([])] if self._apart and "clients" not in rest else []
         if switches.all_cut_off or switches.cut_off:
@@ -111,7 +128,8 @@ class TypedFaults:
         return "\n".join(map(described, self._control.sessions())) or "there is no session"
 
     def _expire(self, rest: Sequence[str]) -> str:
-        ids = [each.id for each in self._control.sessions()] if "all" in rest else [self._session("expire", rest)]
+        every = list(rest) in ALL_CLIENTS
+        ids = [each.id for each in self._control.sessions()] if every else [self._session("expire", rest)]
         told = []
         for session in map(self._control.expire_session, ids):
             nodes = f"deleted: {named(session.ephemerals)}" if session.ephemerals else "it had no ephemeral node"
@@ -119,7 +137,7 @@ class TypedFaults:
         return "\n".join(told) or "there is no session"
 
     def _drop(self, rest: Sequence[str]) -> str:
-        chosen = [self._session("drop", rest)] if rest and "all" not in rest else []
+        chosen = [self._session("drop", rest)] if rest and list(rest) not in ALL_CLIENTS else []
         count = self._control.drop_connections(*chosen)
         if count == 1:
             return "closed 1 connection; its session lives on"
@@ -131,8 +149,7 @@ class TypedFaults:
             raise FaultError("lose takes at most one operation and one path, as in: lose set /counter")
         path, operation = next(iter(paths), None), arguments.operation_of(next(iter(operations), None))
         self._control.lose_next_answer(path, operation)
-        which = f"{operation or 'request'}{f' on {path}' if path else ''}"
-        return f"the next {which} will be carried out, and its answer will be lost"
+        return f"the next {request(path, operation)} will be carried out, and its answer will be lost"
 
     def _advance(self, rest: Sequence[str]) -> str:
         written = re.fullmatch(r"([0-9]+\.?[0-9]*|\.[0-9]+)([a-z]*)", "".join(rest))
@@ -146,16 +163,16 @@ class TypedFaults:
 
     def _session(self, word: str, rest: Sequence[str]) -> int:
         """The session with this id, or the owner of this ephemeral node."""
-        if len(rest) != 1 or not re.fullmatch(r"/.*|(0x)?[0-9a-fA-F]{1,20}", rest[0]):
+        if len(rest) != 1 or not re.fullmatch(r"/.*|0x[0-9a-fA-F]{1,16}|[0-9a-fA-F]{12,20}", rest[0]):
             raise FaultError(
                 f"{word} needs the id of a session or the path of an ephemeral node; `sessions` lists both"
             )
-        if not rest[0].startswith("/"):
-            return arguments.session_of(rest[0])
-        for session in self._control.sessions():
-            if rest[0] in session.ephemerals:
-                return session.id
-        raise FaultError(f"{rest[0]} is not an ephemeral node; `sessions` lists them")
+        return self._control.id_of(rest[0])
+
+
+def request(path: str | None, operation: str | None) -> str:
+    """The request that a loss waits for."""
+    return f"{operation or 'request'}{f' on {path}' if path else ''}"
 
 
 def described(session: SessionInfo) -> str:

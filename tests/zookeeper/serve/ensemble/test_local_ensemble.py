@@ -39,7 +39,6 @@ class Typed:
         command = [sys.executable, "-m", "consensus_lab", "zk", "ensemble", *options]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.limit = Timer(PATIENCE, self.process.terminate)  # else a line that never comes is awaited for ever
-        self.limit.start()
 
     def type(self, line: str) -> None:
         assert self.process.stdin is not None
@@ -49,6 +48,9 @@ class Typed:
     def until(self, pattern: str) -> re.Match[str]:
         """Read until a line says so."""
         assert self.process.stdout is not None
+        self.limit.cancel()  # each line has the whole time
+        self.limit = Timer(PATIENCE, self.process.terminate)
+        self.limit.start()
         for line in self.process.stdout:
             if found := re.search(pattern, line):
                 return found

@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 
 from consensus_lab.zookeeper.serve.faults.child import Child
 from consensus_lab.zookeeper.serve.faults.control import Control, FaultError
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.testing.ports import Ports
 from tests.patience import PATIENCE
 
 SETTINGS = """
@@ -32,7 +32,8 @@ AT_ONCE = {"max_tries": -1, "delay": 0.01, "backoff": 1, "max_jitter": 0}
 
 @contextmanager
 def controlled(folder: Path, size: int) -> Iterator[Control]:
-    ports, sids = iter(free_ports(3 * size, ())), range(1, size + 1)
+    held = Ports()  # so that no other test takes one while a server starts
+    ports, sids = iter(held.reserve, None), range(1, size + 1)
     members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in sids if size > 1]
     children = {}
     for sid in sids:
@@ -51,6 +52,7 @@ def controlled(folder: Path, size: int) -> Iterator[Control]:
     finally:
         for child in children.values():
             child.kill()
+        held.release()
 
 
 @contextmanager

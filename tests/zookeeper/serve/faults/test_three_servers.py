@@ -87,8 +87,10 @@ def test_without_a_majority_nobody_leads_and_no_session_expires(control: Control
         id = zk.client_id[0]
         control.partition(1, 2, 3)
         assert control.leader() is None
-        with pytest.raises(FaultError, match="only through a leader"):
+        with pytest.raises(FaultError, match="no session can expire, because there is no quorum"):
             control.expire_session(id)
+        with pytest.raises(FaultError, match=r"cannot be listed.*the sides \[1\] and \[2\] and \[3\]"):
+            control.sessions()
         control.heal()
         zk.hears("SUSPENDED", "CONNECTED")
         assert zk.client_id[0] == id
@@ -104,7 +106,7 @@ def test_a_paused_leader_is_replaced_and_follows_afterwards(control: Control) ->
 
 @pytest.mark.soak
 def test_after_any_faults_the_ensemble_comes_to_rest_with_all_its_writes(control: Control, first_seed: int) -> None:
-    """A server that was paused may elect one that leads no more. Only `lose_patience` gets it out of that here."""
+    """An old vote may elect a server that is paused or cut off. Only `lose_patience` ends that wait here."""
     dice, written = Random(first_seed), set[str]()
     for _ in range(150):
         sid = dice.choice([*control.children, roles(control)[0]])

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import re
 import socket
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -13,10 +16,16 @@ from kazoo.exceptions import ConnectionLoss
 from consensus_lab.cli import main
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.zookeeper.serve.recordings.following import Following
+from consensus_lab.zookeeper.wire.framing import framed
+from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.records import ConnectRequest
+from tests.course.printed_examples import both
 from tests.patience import PATIENCE, until
-from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, client, ensemble, first_of_free_ports
+from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble, first_of_free_ports
+from tests.zookeeper.serve.faults.controlled import AT_ONCE, Client
 
 ALL_SERVE = r"^(server \d: (leader|follower)(; |$)){3}$"
+BACK, ANEW = ("SUSPENDED", "CONNECTED"), ("SUSPENDED", "LOST", "CONNECTED")
 
 
 def await_caption(followed: Following, caption: str) -> None:
@@ -28,38 +37,102 @@ def await_caption(followed: Following, caption: str) -> None:
     until(is_shown)
 
 
+class Person:
+    """Types into an ensemble, and remembers what."""
+
+    def __init__(self, typed: Typed) -> None:
+        self.typed, self.lines = typed, set[str]()
+        self.hosts = typed.until(r"connect to +(\S+)")[1].split(",")
+        typed.until(ALL_SERVE)
+
+    def answer(self, line: str, pattern: str) -> re.Match[str]:
+        self.lines.add(line)
+        self.typed.type(line)
+        return self.typed.until(pattern)
+
+    @contextmanager
+    def client(self, *servers: int) -> Iterator[Client]:
+        """It gets the longest session, 40 s."""
+        zk = Client([self.hosts[sid - 1] for sid in servers], timeout=PATIENCE, connection_retry=AT_ONCE)
+        try:
+            zk.start(PATIENCE)
+            zk.listen()
+            yield zk
+        finally:
+            zk.stop()
+            zk.close()
+
+
+def faults_of_clients(person: Person) -> None:
+    with person.client(1) as zk:
+        zk.create("/master", ephemeral=True)
+        zk.create("/visits")
+        id = person.answer("sessions", r"^(0x\w+)  at server 1, timeout 40 s, owns /master$")[1]
+        person.answer("drop", "closed 1 connection")
+        zk.hears(*BACK)
+        person.answer("lose set /visits", "the next set on /visits")
+        with pytest.raises(ConnectionLoss):
+            zk.set("/visits", b"1")
+        person.typed.until(f"lost the answer to `set /visits` of session {id}")
+        zk.hears(*BACK, *BACK)
+        assert zk.get("/visits")[0] == b"1"
+        person.answer("expire /master", f"session {id} has expired; deleted: /master")
+        zk.hears(*BACK, *BACK, *ANEW)
+        zk.create("/master", ephemeral=True)
+        person.answer("cut clients", "all clients are disconnected")
+        person.answer("advance 60", "time has moved on by 60 s; expired: 0x")
+        person.answer("heal", "all clients can connect again")
+        zk.hears(*BACK, *BACK, *ANEW, *ANEW)
+        assert zk.exists("/master") is None
+    with socket.create_connection(("127.0.0.1", int(person.hosts[0].split(":")[1]))) as from_before:
+        from_before.sendall(framed(encode(ConnectRequest(0, 1 << 40, 4000, 7, bytes(16), False))))
+        person.typed.until(r"a client is turned away.*session 0x7.*earlier ensemble")
+
+
+def faults_of_servers(person: Person) -> None:
+    with person.client(2) as zk:
+        person.answer("pause 2", "server 2: paused")
+        asked = zk.exists_async("/visits")
+        person.answer("status", "server 2: paused")
+        assert not asked.ready() or asked.exception
+        person.answer("resume 2", "server 2 goes on")
+        assert zk.retry(zk.exists, "/visits")
+    person.answer("status", ALL_SERVE)
+    with person.client(1) as zk:
+        person.answer("partition 1", r"the network is split: 1 \| 2 3")
+        person.answer("advance 10", "time has moved on by 10 s")
+        zk.hears("SUSPENDED")
+        person.answer("heal", "all servers reach each other again")
+        assert zk.retry(zk.exists, "/visits")
+    person.answer("status", ALL_SERVE)
+    with person.client(1, 2, 3) as zk:
+        before = zk.exists("/visits").mzxid
+        old = person.answer("kill leader", r"server (\d): down")[1]
+        assert zk.retry(zk.set, "/visits", b"2").mzxid >> 32 > before >> 32, "a new epoch"
+    person.typed.type(f"start {old}")
+    with person.client(1) as zk:
+        person.answer("restart 1", "server 1: ")
+        zk.hears(*BACK)
+        assert zk.retry(zk.get, "/visits")[0] == b"2"
+
+
 @pytest.mark.long
-def test_each_fault_is_answered_and_the_board_and_the_trace_follow(tmp_path: Path) -> None:
+def test_each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow(tmp_path: Path) -> None:
     trace, data = tmp_path / "class.trace", tmp_path / "data"
     with ensemble("--trace", str(trace), "--data", str(data)) as typed:
-
-        def answer(line: str, pattern: str) -> str:
-            typed.type(line)
-            return typed.until(pattern)[1]
-
-        hosts = typed.until(r"connect to +(\S+)")[1]
-        typed.until(ALL_SERVE)
-        with client(hosts) as zk:
-            zk.create("/mine", ephemeral=True)
-            id = answer("sessions", r"^(0x\w+)  at server \d, timeout 20 s, owns /mine$")
-            answer("lose create /once", "(the next create on /once)")
-            with pytest.raises(ConnectionLoss):
-                zk.create("/once")
-            typed.until(f"lost the answer to `create /once` of session {id}")
-            assert answer("expire /mine", r"session (\w+) has expired; deleted: /mine") == id
-        old = answer("partition leader", r"the network is split: (\d) \| \d \d")
-        answer("advance 10", "(time has moved on by 10 s)")
-        answer("status", rf"server ([^{old}]): leader")
-        answer("heal", "(all servers reach each other again)")
-        typed.until(ALL_SERVE)
+        person = Person(typed)
+        faults_of_clients(person)
+        faults_of_servers(person)
         await_caption(Following(data), "The network is whole again.")
-        answer("quit", "(open it with)")
+        person.answer("quit", "open it with")
         typed.process.wait(PATIENCE)
     replayed = replay(*load_trace(trace))
     assert replayed.diverged is None
     assert not list(replayed.violations())
-    _, during = trace.read_text().split(f"The network is split: n{old} | ")
-    assert " leads\n" in during.split("The network is whole again.")[0]
+    assert "The network is split: n1 | " in trace.read_text()
+    cells = re.findall(r"^\| (`.*?) \|", both("testing")[0].split("## Faults by hand")[1].split("\n## ")[0], re.M)
+    assert len(cells) > 5
+    assert set(re.findall(r"`(.*?)`", " ".join(cells))) <= person.lines
 
 
 @pytest.mark.long

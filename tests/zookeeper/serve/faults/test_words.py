@@ -7,10 +7,14 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
+from prompt_toolkit.application import create_app_session
+from prompt_toolkit.input import create_pipe_input
+from prompt_toolkit.output import DummyOutput
 
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError, milliseconds_of, session_of
-from consensus_lab.zookeeper.serve.faults.ensemble import FaultyEnsemble
+from consensus_lab.zookeeper.serve.faults.ensemble import ControlledProcess, FaultyEnsemble
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
+from consensus_lab.zookeeper.shell.ensemble_prompt import EnsemblePrompt
 from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
 
 ID = 0x100007F3A2C0000
@@ -68,12 +72,15 @@ def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemb
         ("partition 4", "4 is not the number of a server; there are 1, 2, 3"),
         ("partition leader", "no server leads now"),
         ("expire", "expire needs the id of a session"),
-        ("expire 0x12", "there is no session 0x12"),
-        ("drop /a", "/a is not an ephemeral node"),
+        ("expire a", "expire needs the id of a session"),
+        ("expire 0x12", "no session can expire, because there is no quorum: server 1 is down"),
+        ("sessions", "the sessions cannot be listed"),
+        ("cut all", "all clients are disconnected"),
+        ("drop clients", "no such client is connected"),
         ("lose write", "'write' is not an operation; use one of create, delete, set"),
         ("lose /a ls", "the next get_children on /a will be carried out"),
         ("advance soon", "advance needs a time"),
-        ("advance 2 h", "time has moved on by 7,200 s"),
+        ("advance 2 h", "time cannot end a session or a node, because there is no quorum"),
     ],
 )
 def test_each_line_gets_an_answer(tmp_path: Path, line: str, answer: str) -> None:
@@ -93,3 +100,35 @@ def test_on_a_log_help_leaves_out_what_does_not_work_there(tmp_path: Path) -> No
     assert {line.split()[0] for line in everything.splitlines() if line} >= set(FaultyEnsemble.words)
     assert "advance" not in fewer
     assert refusal.startswith("advance does not work with --log")
+
+
+def test_the_status_shows_each_fault_that_lasts(tmp_path: Path) -> None:
+    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), lambda line: None)
+    ensemble.prepare()
+    for line in ("partition 1 | 2 | 3", "cut clients", "lose set /a"):
+        asyncio.run(ensemble.obey(line.split()))
+    assert ensemble.describe().endswith("3: down, cut off; cut off: all clients; answer still to lose: set on /a")
+
+
+def test_a_person_gets_history_whole_words_and_an_answer_to_each(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "30")
+    monkeypatch.setattr(ControlledProcess, "start", lambda server: None)
+    said: list[str] = []
+    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), said.append)
+    ensemble.prepare()
+
+    async def obey_all(prompt: EnsemblePrompt) -> None:
+        while await ensemble.obey((await prompt.readline()).decode().split()):
+            pass
+
+    with create_pipe_input() as keys, create_app_session(keys, DummyOutput()):
+        keys.send_text("res 2\rq\rstart 1\r\x04")
+        asyncio.run(obey_all(EnsemblePrompt(ensemble, tmp_path / "history")))
+    assert said == [
+        "'res' is not a command; use\n  one of restart, resume",
+        "quit ends all servers, so type\n  it in full",
+        "starting server 1",
+    ]
+    assert (tmp_path / "history").read_text() == "res 2\nq\nstart 1\n"
