@@ -4,15 +4,20 @@ A leader commits as fast as its quickest followers write, so a slow one may fall
 its time is over. Apache's leader keeps them in memory. To drop the learner would save that, but then a large tree could
 never be sent while clients write much. So all but the first megabytes wait in a file that has no name, and that is gone
 when it is closed or the server is killed.
+
+An observer that is always too slow, but answers each ping when it gets to it, is never dropped for silence. Its file
+would fill the disk, and a leader that cannot write its log or its snapshots stops. So the file has a limit.
 """
 
 from __future__ import annotations
 
 import asyncio
+import errno
+import shutil
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import suppress
 from pathlib import Path
-from tempfile import SpooledTemporaryFile
+from tempfile import SpooledTemporaryFile, gettempdir
 
 from consensus_lab.protocols.zab.messages import Txn
 from consensus_lab.zookeeper.quorum.batches import Missed
@@ -38,7 +43,7 @@ class Backlog:
     """Bytes that wait in order. A file for them is made in `folder`: the system's own may be in memory."""
 
     def __init__(self, folder: Path | None) -> None:
-        self._folder = str(folder) if folder else None
+        self._folder = str(folder or gettempdir())
         self._file: SpooledTemporaryFile[bytes] | None = None
 
     def __bool__(self) -> bool:
@@ -46,11 +51,15 @@ class Backlog:
         return self._file is not None
 
     def add(self, packets: list[bytes]) -> None:
-        """Keep these packets behind all others. Raises OSError."""
+        """Keep these packets behind all others. Raises OSError, also if the file outgrows the disk's free space."""
         if self._file is None:
             self._file = SpooledTemporaryFile(IN_MEMORY, dir=self._folder)  # noqa: SIM115
+        before = self._file.tell()
         for packet in packets:
             self._file.write(packet)
+        size = self._file.tell()
+        if size // IN_MEMORY > before // IN_MEMORY and size >= shutil.disk_usage(self._folder).free:
+            raise OSError(errno.ENOSPC, f"it reads too slowly: {size:,} bytes wait, more than is free on the disk")
 
     async def pieces(self) -> AsyncGenerator[bytes]:
         """Yield what waits now. Raises OSError.

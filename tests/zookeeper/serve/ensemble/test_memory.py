@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -305,3 +307,13 @@ def test_what_a_learner_does_not_read_waits_in_a_file_and_arrives_in_order(
     monkeypatch.setattr(quorum_port, "MOST_UNSENT", 5 * SIZE)
     monkeypatch.setattr(backlog, "IN_MEMORY", 5 * SIZE)
     asyncio.run(story())
+
+
+def test_what_waits_for_a_learner_never_fills_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A slow observer that answers its pings is never dropped, and the leader's log needs that disk, too."""
+    monkeypatch.setattr(backlog, "IN_MEMORY", 2 * SIZE)
+    monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=10 * SIZE))
+    with closing(backlog.Backlog(tmp_path)) as waiting:
+        waiting.add([bytes(SIZE)] * 9)
+        with pytest.raises(OSError, match="reads too slowly"):
+            waiting.add([bytes(SIZE)] * 2)
