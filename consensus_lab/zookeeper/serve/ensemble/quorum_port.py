@@ -58,7 +58,6 @@ MOST_READ = 32 * 1024  # bytes that a learner processes in one turn, while it is
 MOST_EARLY = 4096  # bytes of a caller's first packet, and before this server leads: it only says who it is
 MOST_GUESTS = 64  # learners that are not in the configuration, such as servers that want to join
 TELL_EVERY = 1.0  # seconds between reports to the process, while a learner is brought up to date
-MISTAKEN_AFTER = 1.0  # seconds until a follower hangs up on a learner that takes it for the leader
 LAST_EPOCH = (1 << 31) - 1  # it fits into a zxid, and no epoch can come after it
 
 OF_LEARNERS = frozenset({ACKEPOCH, ACK, Acks, REQUEST, Requests, PING, REVALIDATE})
@@ -115,8 +114,6 @@ class Connection(asyncio.Protocol):
         self.transport = cast(asyncio.Transport, transport)
         self._told = asyncio.get_running_loop().time()
         self._bus.opened(self)
-        if not self.learns:
-            asyncio.get_running_loop().call_later(MISTAKEN_AFTER, self._look_for_mistake)
         if self.peer is not None:
             self._bus.adopt(self.peer, self)
             self._bus.deliver(self.peer, Connected(self.number))
@@ -183,16 +180,6 @@ class Connection(asyncio.Protocol):
         if len(self._early) > MOST_EARLY:
             raise PeerError(f"it sends more than {MOST_EARLY} bytes before it has been accepted as a learner")
         return b""
-
-    def _look_for_mistake(self) -> None:
-        """Hang up on a caller that waits for this server to lead, while it follows another. That one elects again.
-
-        Not at once: the successor of a leader may hear of its new role a moment after its followers.
-        """
-        if self._waits and self._bus.follows():
-            self.hang_up()
-        elif not self.introduction.done():
-            asyncio.get_running_loop().call_later(MISTAKEN_AFTER, self._look_for_mistake)
 
     def stop_waiting(self) -> None:
         """Close this connection if a learner has introduced itself at the moment at which this server lost its role."""

@@ -308,22 +308,6 @@ def test_a_follower_leaves_wrong_leaders_and_follows_the_next(tmp_path: Path, ca
     asyncio.run(story())
 
 
-@pytest.mark.long
-def test_a_follower_sends_away_a_learner_that_takes_it_for_the_leader(tmp_path: Path) -> None:
-    """That one would otherwise wait for initLimit before it looks for the real leader."""
-
-    async def story() -> None:
-        async with playing(tmp_path, 1, "initLimit=100000") as ensemble:
-            mistaken = await ensemble.call()
-            mistaken.say(HELLO)
-            leader = await (await ensemble.elect(3)).get()
-            await lead(leader, 1)
-            await mistaken.end()
-            assert not mistaken.heard
-
-    asyncio.run(story())
-
-
 def creation(counter: int, epoch: int = 1) -> Txn:
     """A transaction that creates the node /COUNTER, or in a later epoch /EPOCH.COUNTER."""
     path = f"/{counter}" if epoch == 1 else f"/{epoch}.{counter}"
