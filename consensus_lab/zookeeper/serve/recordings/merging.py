@@ -83,6 +83,8 @@ def cast_of(recordings: Mapping[Address, Sequence[Entry]]) -> Cast:
     observers = [node for node in nodes if node in began[0][2]]
     epochs, accepted = [str(facts[3]) for facts in began], [str(facts[4]) for facts in began]
     logs = [facts[5] for facts in began]
+    if emptied := [node for node, epoch in zip(nodes, epochs, strict=True) if int(epoch) < 0]:
+        raise BadInput(f"{emptied[0]} had lost its data, which the simulator cannot repeat; record after it has joined")
     if not any(map(int, accepted)):
         epochs = accepted = logs = []  # all disks are empty
     try:
@@ -124,6 +126,7 @@ class Merging:
         self._queues = {node: deque[Entry]() for node in recordings}
         self._began = min(found[0].at for found in recordings.values())
         self._at = 0
+        self._is_over = False  # whether something has happened that the simulator cannot repeat
         self._until = float("inf")
         self._deeds: dict[tuple[int, int], list[Entry]] = defaultdict(list)  # by session and cxid
         self._asked: Counter[tuple[int, int]] = Counter()
@@ -158,7 +161,7 @@ class Merging:
     def run(self, until: float = float("inf")) -> None:
         """Repeat the events up to this time. All events of running servers up to then must have been added."""
         self._until = until
-        while len(self.steps) < MOST_STEPS:
+        while len(self.steps) < MOST_STEPS and not self._is_over:
             heads = sorted(queue[0] for queue in self._queues.values() if queue and queue[0].at <= until)
             if not heads:
                 return
@@ -266,8 +269,16 @@ class Merging:
     # -- a method for each kind of event -------------------------------------------------------------------------------
 
     def start(self, entry: Entry) -> bool:
-        """Restart a server."""
-        return self.take(Recover(entry.node)) and self.say(f"{entry.node} starts again")
+        """Restart a server. The trace ends if it has lost its disk: in the simulator it would still have its data."""
+        node, (current, accepted) = entry.node, entry.facts[3:5]
+        if self.world.refusal(Recover(node)) is not None:
+            return False
+        recovered: Any = self.world.step(Recover(node)).world.processes[node]
+        if current < 0 or (accepted == 0 and recovered.current_epoch > 0):
+            self._is_over = True
+            self.left_out += 1
+            return self.say(f"{node} starts again with an empty disk. The simulator cannot repeat the rest.")
+        return self.take(Recover(node)) and self.say(f"{node} starts again")
 
     def stop(self, entry: Entry) -> bool:
         """Stop a server. Its disk keeps what the server will find there at its next start."""

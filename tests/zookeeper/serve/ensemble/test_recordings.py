@@ -142,3 +142,26 @@ def test_a_line_is_an_event_or_is_refused(line: str) -> None:
     except BadInput:
         return
     assert Entry(at, "n1", kind, facts)
+
+
+def emptied(sid: int, start: int, epoch: int) -> dict[str, list[Entry]]:
+    """The recordings, in which this server has an empty disk at one of its starts. Its epoch is then -1 or 0."""
+    recordings = read_recordings(RECORDED)
+    heard = recordings[f"n{sid}"]
+    at = [at for at, entry in enumerate(heard) if entry.kind == "up"][start]
+    heard[at] = heard[at]._replace(facts=(*heard[at].facts[:3], epoch, epoch, ""))
+    return recordings
+
+
+@pytest.mark.parametrize("epoch", [-1, 0])
+def test_the_trace_ends_where_a_server_returns_with_an_empty_disk(epoch: int) -> None:
+    """The simulator's server would still have its data, and so show a run that never was."""
+    merged = merge(emptied(2, 1, epoch))
+    assert "n2 starts again with an empty disk" in merged.captions[len(merged.trace)][-1]
+    assert merged.left_out > 0
+    assert merged.trace[-1].world.processes.get("n2") is None
+
+
+def test_a_recording_cannot_begin_with_a_server_that_has_lost_its_data() -> None:
+    with pytest.raises(BadInput, match="n2 had lost its data"):
+        merge(emptied(2, 0, -1))
