@@ -6,6 +6,7 @@ of Apache ZooKeeper than the one that Debian's package installs.
 
 from __future__ import annotations
 
+import argparse
 import itertools
 import logging
 import subprocess
@@ -32,12 +33,15 @@ def part() -> None:
 
 def main() -> None:
     """Print a line for each ensemble; an assertion that fails ends the run."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("ours", type=int, nargs="?", default=200, help="faults on three servers of ours")
+    parser.add_argument("mixed", type=int, nargs="?", default=10, help="faults on each mix with Apache's")
+    asked = parser.parse_args()
     part()
     share()
     logging.getLogger("kazoo").addHandler(logging.NullHandler())  # it tells of every lost connection
-    ours, mixed = map(int, sys.argv[1:3]) if len(sys.argv) > 2 else (200, 10)
     mixes = ["".join(mix) for mix in itertools.product(OURS + APACHE, repeat=3) if OURS in mix and APACHE in mix]
-    for kinds, rounds in [(3 * OURS, ours), *((mix, mixed) for mix in mixes)]:
+    for kinds, rounds in [(3 * OURS, asked.ours), *((mix, asked.mixed) for mix in mixes)]:
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="ensemble-") as folder, ensemble(Path(folder), kinds) as servers:
             acknowledged = play(servers, rounds)
