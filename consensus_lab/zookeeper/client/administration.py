@@ -73,7 +73,7 @@ class Administration:
     def _real(self, path: str, *, sequence: bool = False) -> str:
         """The path as the server knows it. Raises ValueError for an invalid path."""
         if not isinstance(path, str):
-            raise TypeError(f"a path is text, such as '/lock', not {cited(repr(path))}")
+            raise TypeError(f"a path is text, such as '/lock', not {arguments.shown(path)}")
         if not is_valid(path + "0" if sequence else path):
             path = self._repaired(path, sequence)
         return self.cnxn.chroot + ("" if path == ROOT and self.cnxn.chroot and not sequence else path)

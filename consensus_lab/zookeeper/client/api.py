@@ -12,7 +12,6 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, overload
 
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.zookeeper.client import arguments, operations
 from consensus_lab.zookeeper.client.administration import Administration
 from consensus_lab.zookeeper.client.arguments import AnyACL
@@ -37,6 +36,7 @@ from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode,
 from consensus_lab.zookeeper.wire.paths import ROOT, ancestors
 
 Listener = Callable[[KazooState], object]
+WATCH = "a watch is a Watcher() or a function of one event"
 
 
 class Surroundings(Host, Protocol):
@@ -266,9 +266,9 @@ class ZooKeeper(Administration):
             self._check_function(watch)
         return watch
 
-    def _check_function(self, function: object) -> None:
+    def _check_function(self, function: object, what: str = WATCH) -> None:
         if not callable(function):
-            raise TypeError(f"a watch is a Watcher() or a function of one event, not {cited(repr(function))}")
+            raise TypeError(f"{what}, not {arguments.shown(function)}")
         if self.cnxn.event_thread.run_later is None and iscoroutinefunction(function):
             raise TypeError("a simulated client runs one coroutine only: write a plain `def`, or await a Watcher()")
 
@@ -319,7 +319,7 @@ class ZooKeeper(Administration):
 
     def add_listener(self, listener: Listener) -> Listener:
         """Call a function for every change of `state`, until it returns True. This also works as a decorator."""
-        self._check_function(listener)
+        self._check_function(listener, "a listener is a function of one state")
         told = [self.state]
 
         def tell(event: WatchedEvent) -> None:

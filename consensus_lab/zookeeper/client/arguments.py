@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.kernel.bad_input import MOST_CITED
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, Id
 
@@ -13,26 +13,32 @@ AnyACL = ACL | tuple[int, tuple[str, str]]
 """An entry of an access control list: this client's, or kazoo's, which is a named tuple."""
 
 
+def shown(value: object) -> str:
+    """A wrong argument as a program writes it, cut if it is long."""
+    text = repr(value)
+    return text if len(text) <= MOST_CITED else f"{text[:MOST_CITED]}…"
+
+
 def data(value: object) -> bytes | None:
     """A node's data. None is ZooKeeper's null."""
     if isinstance(value, bytes) or value is None:
         return value
     if not isinstance(value, bytearray | memoryview):
-        raise TypeError(f"a node's data is bytes, such as b'text' or text.encode(), not {cited(repr(value))}")
+        raise TypeError(f"a node's data is bytes, such as b'text' or text.encode(), not {shown(value)}")
     return bytes(value)
 
 
 def version(number: int) -> int:
     """The version that a write expects."""
     if not isinstance(number, int):
-        raise TypeError(f"a version is a number, such as stat.version or -1 for any, not {cited(repr(number))}")
+        raise TypeError(f"a version is a number, such as stat.version or -1 for any, not {shown(number)}")
     return number
 
 
 def flag(name: str, value: bool) -> bool:
     """True or False. Text is refused, because "no" would count as True."""
     if value and not isinstance(value, int):
-        raise TypeError(f"{name} is True or False, not {cited(repr(value))}")
+        raise TypeError(f"{name} is True or False, not {shown(value)}")
     return bool(value)
 
 
@@ -50,7 +56,7 @@ def access_list(acl: Iterable[AnyACL]) -> tuple[ACL, ...]:
         return tuple(ACL(int(entry.perms), Id(entry.id.scheme, entry.id.id)) for entry in given)
     except (TypeError, AttributeError):
         example = "[make_digest_acl('alice', 'secret', all=True)]"
-        raise TypeError(f"acl is a list of ACLs, such as {example}, not {cited(repr(acl))}") from None
+        raise TypeError(f"acl is a list of ACLs, such as {example}, not {shown(acl)}") from None
 
 
 def access_or_open(acl: Iterable[AnyACL] | None) -> tuple[ACL, ...] | None:

@@ -99,7 +99,7 @@ class ClientCnxn:
         self.chroot = chroot  # stands before every path that the server sees
         self.read_only = read_only  # whether a server that cannot write now will do
         self.sasl = sasl
-        self.refusal = ""  # why the authentication has failed
+        self.refusal = ""  # why the authentication has failed, or the client has given up
         self.has_found_writer = False  # whether the session was ever on a server that can write
         self.state = KeeperState.CONNECTING
         self.wished_timeout = timeout
@@ -115,12 +115,18 @@ class ClientCnxn:
         """Put a call into the queue. Returns the future of its answer."""
         packet.reply = reply = self.host.future()
         if self.state in ENDED:
-            packet.fail(ENDED[self.state](packet.path))
+            packet.fail(self.ended(self.state, packet.path))
             return reply
         self.outgoing_queue.append(packet)
         if len(self.outgoing_queue) == 1:
             self.host.wake()
         return reply
+
+    def ended(self, state: KeeperState, subject: str) -> ZookeeperError:
+        """The error of a call in a session that is over."""
+        error = ENDED[state](subject)
+        error.cause = self.refusal
+        return error
 
     def answered(self, xid: int) -> Packet:
         """The packet that an answer with this number is for. Raises WrongReply if another one is next."""
@@ -159,9 +165,9 @@ class ClientCnxn:
         self.watch_manager.clear()
         self.change(state, *watchers)
         for packet in waiting:
-            packet.fail(ENDED[state](packet.path))
+            packet.fail(self.ended(state, packet.path))
         for info in unproved:
-            info.reply.set_exception(ENDED[state](info.scheme))
+            info.reply.set_exception(self.ended(state, info.scheme))
         self.host.hang_up()
 
     def begin_again(self) -> None:

@@ -12,9 +12,22 @@ from consensus_lab.zookeeper.wire.errors import Code
 
 
 class ZookeeperError(Exception):
-    """The server refused a call, or there was no answer to it. Its text is the path that the call was about."""
+    """The server refused a call, or there was no answer to it. Its text begins with the path that the call was about.
+
+    On real sockets, some errors go on with their cause and with what to do.
+    """
 
     code: ClassVar[Code]
+    cause = ""
+    advice = ""
+
+    @property
+    def subject(self) -> str:
+        """The text without cause and advice."""
+        return super().__str__()
+
+    def __str__(self) -> str:
+        return ": ".join(filter(None, (self.subject, self.cause, self.advice)))
 
 
 class RolledBackError(ZookeeperError):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import warnings
 from typing import Any
 
 from consensus_lab.zookeeper.core.acl import DigestProvider
@@ -10,6 +12,8 @@ from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import ACL, Id
 
 RIGHTS = ("READ", "WRITE", "CREATE", "DELETE", "ADMIN")
+HASHED = re.compile(r"[^:]*:([A-Za-z0-9+/]{27,}={0,2})?")
+"""A user and a hash in base64, which is at least as long as one of SHA-1."""
 
 Permissions = Perms
 ANYONE_ID_UNSAFE = ANYONE
@@ -52,6 +56,9 @@ def make_acl(
     all: bool = False,
 ) -> Entry:
     """An entry that gives these rights to one identity, such as `make_acl("ip", "10.0.0.0/8", read=True)`."""
+    if scheme == "digest" and isinstance(credential, str) and not HASHED.fullmatch(credential):
+        advice = "write make_digest_acl(user, password, ...)"
+        warnings.warn(f"no login fits this entry, because its password is not hashed: {advice}", stacklevel=2)
     wanted = zip(RIGHTS, (read, write, create, delete, admin), strict=True)
     return Entry(sum(Perms[name].value for name, given in wanted if given or all), Id(scheme, credential))
 

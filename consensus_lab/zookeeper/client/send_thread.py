@@ -12,6 +12,7 @@ from collections import deque
 from enum import Enum
 
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, AuthInfo, ClientCnxn, ClientSession, WrongReply
+from consensus_lab.zookeeper.client.errors import MarshallingError
 from consensus_lab.zookeeper.client.packet import HEAD, Packet
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState, WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
@@ -59,7 +60,7 @@ class SendThread:
         self.xid = 0  # of the last request
         self.events = 0  # heard so far
         self.last_heard = self.last_sent = 0.0
-        self.longest_answered = 0  # bytes of a request: the servers' limit is at least this
+        self.longest_answered = 0  # bytes of a request: the server's limit is at least this
         self.unanswered_watches = 0  # the SetWatches of this connection that have no answer yet
         self._first: list[bytes] = []  # frames that are sent on a new connection before any request
         self._rest = Gathering()  # of a frame that is not whole yet
@@ -86,6 +87,7 @@ class SendThread:
         self._rest, self._first, self._greeted, self._exchange = Gathering(), [], False, None
         self.last_heard = self.last_sent = now
         self.unanswered_watches = 0
+        self._proving.clear()
         request = ConnectRequest(0, cnxn.last_zxid, cnxn.wished_timeout, session.id, session.password, cnxn.read_only)
         return framed(encode(request))
 
@@ -133,13 +135,18 @@ class SendThread:
     def add_auth(self, info: AuthInfo) -> None:
         """Authenticate the client, now and on every later connection."""
         if self.cnxn.state in ENDED:
-            info.reply.set_exception(ENDED[self.cnxn.state](info.scheme))
+            info.reply.set_exception(self.cnxn.ended(self.cnxn.state, info.scheme))
             return
         self.cnxn.auth_infos.append(info)
         if self.cnxn.state in SERVING:
             self._proving.append(info)
             self._first.append(self._auth(info))
             self.cnxn.host.wake()
+
+    @property
+    def longest_unproved(self) -> int:
+        """The bytes of the longest credential that has no answer on this connection."""
+        return max((len(info.credential) for info in self._proving), default=0)
 
     @staticmethod
     def _auth(info: AuthInfo) -> bytes:
@@ -207,6 +214,7 @@ class SendThread:
         while end - at >= 4:
             (length,) = LENGTH.unpack_from(data, at)
             if not REPLY.size - 4 <= length <= LONGEST_ANSWER:
+                self._fail_if_too_long(length, data[at + 4 : at + 8])
                 raise WrongReply(f"no answer has {length} bytes")
             stop = at + 4 + length
             if stop > end:
@@ -218,6 +226,14 @@ class SendThread:
             at = stop
         if at < end:
             self._rest.keep_frames(data[at:], LONGEST_ANSWER)
+
+    def _fail_if_too_long(self, length: int, xid: bytes) -> None:
+        """The answer would be as long on the next connection. So its call gets an error that no loop repeats."""
+        pending = self.cnxn.pending_queue
+        if length > LONGEST_ANSWER and pending and xid == LENGTH.pack(pending[0].xid):
+            packet = pending.popleft()
+            told = f"the answer has {length} bytes, and the client takes at most {LONGEST_ANSWER}"
+            packet.fail(MarshallingError(f"{packet.path}: {told}: spread the children or the data over more nodes"))
 
     def _hear(self, data: bytes, at: int, stop: int) -> None:
         _, xid, zxid, error = REPLY.unpack_from(data, at)

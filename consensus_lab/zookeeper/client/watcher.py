@@ -71,7 +71,9 @@ class Watcher:
         if event is self._event:  # otherwise another read was given this watcher in the meantime
             self._waits, self._event = False, None
         if event.type is EventType.NONE and event.state in ENDED:
-            raise ENDED[event.state]("the watch ended with the session")
+            failed = self._future()  # the error takes the way of a call's, on which a real client adds its advice
+            failed.set_exception(ENDED[event.state]("the watch ended with the session"))
+            failed.result()
         return event
 
     def _next_event(self) -> Generator[Any, Any, WatchedEvent]:

@@ -56,7 +56,7 @@ def refusal(error: ZookeeperError) -> str:
     """Return the reason for a refused request, in one line."""
     told = REFUSALS.get(type(error))
     name = type(error).__name__.removesuffix("Error")
-    return f"{told}: {error}" if told else f"KeeperErrorCode = {name} for {error}"
+    return f"{told}: {error.subject}" if told else f"KeeperErrorCode = {name} for {error.subject}"
 
 
 def event_line(event: WatchedEvent) -> str:
