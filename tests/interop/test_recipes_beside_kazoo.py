@@ -14,9 +14,10 @@ from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.barriers import Barrier, DoubleBarrier
 from consensus_lab.zookeeper.recipes.election import Election
 from consensus_lab.zookeeper.recipes.locks import Lock, ReadLock, WriteLock
-from consensus_lab.zookeeper.recipes.membership import Party
+from consensus_lab.zookeeper.recipes.membership import Party, ShallowParty
 from consensus_lab.zookeeper.recipes.naming import Counter
 from consensus_lab.zookeeper.recipes.queues import LockingQueue, Queue
+from consensus_lab.zookeeper.recipes.semaphore import Semaphore
 from tests.interop.server import server_process
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.apache import Listener, apache
@@ -160,6 +161,30 @@ def test_neither_library_takes_an_element_that_the_other_is_processing(server: L
         assert await ours.get() == b"3"
         assert await asyncio.to_thread(theirs.consume)
         assert await zk.get_children("/work/entries") == ["entry-100-0000000002"]
+
+    together(server, story)
+
+
+def test_both_libraries_count_the_same_leases_and_shallow_members(server: Listener) -> None:
+    async def story(zk: ZooKeeper, client: KazooClient) -> None:
+        theirs, third = (client.Semaphore("/leases", name, max_leases=2) for name in ("kazoo", "third"))
+        async with Semaphore(zk, "/leases", "ours", max_leases=2):
+            assert await asyncio.to_thread(theirs.acquire)
+            assert not await asyncio.to_thread(third.acquire, blocking=False)
+            assert sorted(await asyncio.to_thread(theirs.lease_holders)) == ["kazoo", "ours"]
+        assert await asyncio.to_thread(third.acquire)
+        ours = Semaphore(zk, "/leases", max_leases=2)
+        assert not await ours.acquire(blocking=False)
+        await asyncio.gather(ours.acquire(), asyncio.to_thread(third.release))
+        assert sorted(await ours.lease_holders()) == ["", "kazoo"]
+        assert [name for name in await zk.get_children("/") if name.startswith("leases-")] == ["leases-__lock__"]
+        with pytest.raises(ValueError, match="Inconsistent"):
+            await asyncio.to_thread(client.Semaphore("/leases", max_leases=3).acquire)
+
+        member = client.ShallowParty("/shallow", "host-1")
+        await asyncio.to_thread(member.join)
+        async with ShallowParty(zk, "/shallow", "host-2") as party:
+            assert await party.members() == set(await asyncio.to_thread(set, member)) == {"host-1", "host-2"}
 
     together(server, story)
 

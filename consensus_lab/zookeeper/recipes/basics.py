@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Coroutine, Iterable
+from contextlib import AbstractAsyncContextManager, suppress
 from typing import Any, Protocol, TypeVar, cast
 
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.client.arguments import shown
 
 T = TypeVar("T")
 
@@ -23,7 +23,7 @@ class Recipe:
 def tidy(path: str) -> str:
     """``/a/b`` for ``a/b/``, as in kazoo."""
     if not isinstance(path, str):
-        raise TypeError(f"a recipe's path is text, such as '/app/lock', not {cited(repr(path))}")
+        raise TypeError(f"a recipe's path is text, such as '/app/lock', not {shown(path)}")
     return "/" + "/".join(filter(None, path.split("/")))
 
 
@@ -48,6 +48,16 @@ async def data_of(zk: ZooKeeper, path: str, watch: Watcher | None = None) -> byt
                 return b""
 
 
+async def texts_of(zk: ZooKeeper, path: str, names: Iterable[str]) -> list[str]:
+    """The data of these children, as text. Those that were deleted since they were listed are left out."""
+    found = []
+    for name in names:
+        with suppress(NoNodeError):
+            data, _ = await again(zk.get, f"{path}/{name}")
+            found.append((data or b"").decode(errors="replace"))
+    return found
+
+
 class RealTime(Protocol):
     """The surroundings of a client on a real connection."""
 
@@ -60,6 +70,11 @@ def is_real(zk: ZooKeeper) -> bool:
     return hasattr(zk.cnxn.host, "time_limit")
 
 
+def check_timeout(seconds: object) -> None:
+    if not isinstance(seconds, int | float | None):
+        raise TypeError(f"a timeout is a number of seconds, such as 1.5, or None, not {shown(seconds)}")
+
+
 async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any, T]) -> T:
     """The result of `work`. Raises TimeoutError after this time, also if there is no connection then.
 
@@ -67,8 +82,9 @@ async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any,
     """
     if not seconds:
         return await work
-    if not is_real(zk):
+    if not is_real(zk) or not isinstance(seconds, int | float):
         work.close()
+        check_timeout(seconds)
         raise RuntimeError("a simulated run has no time limits: leave out `timeout`, or write `timeout=0` to look once")
     try:
         async with cast(RealTime, zk.cnxn.host).time_limit(seconds):

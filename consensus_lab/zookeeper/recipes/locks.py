@@ -12,17 +12,26 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from contextlib import suppress
 from typing import ClassVar, NoReturn
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes import curator
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, texts_of, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_numbered, delete_once, number
 
 NODES = ("/lock",)
 """The nodes that the recipes of this file need."""
+
+IN_USE = (
+    "this {kind} is in use: if this task has acquired it, also in a session that has expired, call its "
+    "`release` first. Give each other task a {kind} of its own, with the same path"
+)
+ALWAYS_EPHEMERAL = "a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`"
+
+
+class PlaceDeleted(NoNodeError):
+    """Somebody has deleted the node of a client that waits."""
 
 
 class LockTimeout(TimeoutError):
@@ -101,7 +110,7 @@ class Lock(Recipe, AsyncOnly):
     def refuse_if_missing(self, names: list[str]) -> None:
         """Raise NoNodeError if somebody has deleted this client's node: the clients behind do not wait for it."""
         if self.mine not in names:
-            raise NoNodeError(f"{self.path}/{self.mine}: somebody has deleted this client's place in line")
+            raise PlaceDeleted(f"{self.path}/{self.mine}: somebody has deleted this client's place in line")
 
     def must_wait_for(self, name: str) -> bool:
         """Whether the node stands before this client's, and keeps it out."""
@@ -120,11 +129,11 @@ class Lock(Recipe, AsyncOnly):
         after `timeout` seconds.
         """
         if not ephemeral:
-            raise ValueError("a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`")
+            raise ValueError(ALWAYS_EPHEMERAL)
         if self.in_use:
             if not blocking:
                 return False
-            raise RuntimeError("this Lock is in use: give each task a Lock of its own, with the same path")
+            raise RuntimeError(IN_USE.format(kind="Lock"))
         try:
             if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
                 return True
@@ -153,13 +162,9 @@ class Lock(Recipe, AsyncOnly):
 
     async def contenders(self) -> list[str]:
         """The identifiers of those who hold the lock or wait for it, in the order of the line."""
-        found = []
         names = await children_of(self.zk, self.path)
-        for name in sorted((name for name in names if self.is_one_of((self.name, *self.waits_for), name)), key=number):
-            with suppress(NoNodeError):
-                data, _ = await again(self.zk.get, f"{self.path}/{name}")
-                found.append((data or b"").decode(errors="replace"))
-        return found
+        line = sorted((name for name in names if self.is_one_of((self.name, *self.waits_for), name)), key=number)
+        return await texts_of(self.zk, self.path, line)
 
     async def release(self) -> bool:
         """Give the lock up. False if this Lock does not hold it."""
@@ -169,7 +174,7 @@ class Lock(Recipe, AsyncOnly):
 
     def cancel(self) -> NoReturn:
         raise TypeError(
-            "to stop waiting, cancel the task that waits, with `task.cancel()`, or give `acquire` a timeout"
+            "to stop waiting, cancel the task that waits, with `task.cancel()`, or put `asyncio.timeout` around it"
         )
 
     async def __aexit__(self, *error: object) -> None:

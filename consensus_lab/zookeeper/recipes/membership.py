@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.client import Watcher, ZooKeeper
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once, own_name
 
 NODES = ("/party",)
@@ -47,14 +47,11 @@ class Party(Recipe, AsyncOnly):
 
     async def members(self, watch: Watcher | None = None) -> frozenset[str]:
         """The identifiers of all members. The watch gets an event when a member joins or leaves."""
-        found = set()
-        for name in await children_of(self.zk, self.path, watch):
-            try:
-                data, _ = await again(self.zk.get, f"{self.path}/{name}")
-            except NoNodeError:
-                continue
-            found.add((data or b"").decode(errors="replace"))
-        return frozenset(found)
+        return frozenset(await self.identifiers(watch))
+
+    async def identifiers(self, watch: Watcher | None = None) -> list[str]:
+        """The same as a list, with one for each member: several may have the same."""
+        return await texts_of(self.zk, self.path, await children_of(self.zk, self.path, watch))
 
     def __iter__(self) -> NoReturn:
         raise TypeError("a loop cannot wait for ZooKeeper: write `for member in await party.members():`")
@@ -76,6 +73,25 @@ class Party(Recipe, AsyncOnly):
         assert zk.me in await party.members(watch=changed), f"{zk.me} is a member, and was not found"
         await party.leave()
         await changed
+
+
+class ShallowParty(Party):
+    """A Party whose identifiers stand in the names of the nodes, so that one request lists all members. An identifier
+    cannot contain a slash. It shares a path with kazoo's ShallowParty, but not with a Party.
+    """
+
+    def __init__(self, zk: ZooKeeper, path: str, identifier: str | None = "") -> None:
+        super().__init__(zk, path, identifier)
+        if "/" in self.identifier:
+            raise ValueError(f"{self.identifier!r} cannot be part of a node's name: leave out the /, or use a Party")
+
+    @property
+    def mine(self) -> str:
+        """The identifier follows the first hyphen."""
+        return f"{self.path}/{self._name.replace('-', '_')}-{self.identifier}"
+
+    async def identifiers(self, watch: Watcher | None = None) -> list[str]:
+        return [name.split("-", 1)[-1] for name in await children_of(self.zk, self.path, watch)]
 
 
 class Roster(Party):

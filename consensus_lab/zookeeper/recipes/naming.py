@@ -46,6 +46,8 @@ class Counter(Recipe):
     ) -> None:
         super().__init__(zk, path)
         self.default = default
+        self.pre_value: Any = None  # before and after this object's last `add`
+        self.post_value: Any = None
         self.width = 8 if support_curator == "long" else 4 if support_curator else 0  # in bytes; 0 is text
         if self.width and not isinstance(default, int):
             raise TypeError("Curator counts in whole numbers: write `default=0`, or leave out `support_curator`")
@@ -54,10 +56,12 @@ class Counter(Recipe):
         """The number that the counter has now."""
         return self._number(await data_of(self.zk, self.path))
 
-    async def add(self, amount: float) -> Any:
+    async def add(self, amount: Any) -> Any:
         """Add to the counter exactly once. If another client was faster, the write is refused, and tried again with the
         new number.
         """
+        if isinstance(amount, str | bytes):
+            raise TypeError(f"a counter adds numbers, not text: write `int({amount!r})`")
         if not isinstance(amount, int | type(self.default)):
             raise TypeError(f"this counter cannot add {amount!r}: for fractions, make it with `default=0.0`")
         while True:
@@ -66,12 +70,14 @@ class Counter(Recipe):
             except NoNodeError:
                 await again(self.zk.ensure_path, self.path)
                 data, stat = await again(self.zk.get, self.path)
-            total = self._number(data) + amount
+            before = self._number(data)
+            total = before + amount
             change = self.zk.transaction().set_data(self.path, self._data(total), stat.version)
             try:
                 await commit_once(self.zk, change, beside=self.path, or_below=True)
             except BadVersionError:
                 continue
+            self.pre_value, self.post_value = before, total
             return total
 
     def _number(self, data: bytes | None) -> Any:

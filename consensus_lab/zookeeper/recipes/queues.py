@@ -174,13 +174,9 @@ class LockingQueue(_AnyQueue):
     async def get(self, timeout: float | None) -> bytes | None: ...  # noqa: ASYNC109
     async def get(self, timeout: float | None = None) -> bytes | None:  # noqa: ASYNC109
         """Take the first element that no client is processing. If there is none, wait for one. Returns None after
-        `timeout` seconds.
+        `timeout` seconds. A second `get` before `consume` or `release` takes the next element, and the first one stays
+        taken until the session ends.
         """
-        if await self.holds_lock():
-            raise RuntimeError(
-                "this LockingQueue has an element already: call `consume` or `release` first, and give each task a "
-                "LockingQueue of its own"
-            )
         try:
             return await within(self.zk, timeout, self._get(waits=timeout != 0))
         except TimeoutError:

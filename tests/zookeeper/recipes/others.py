@@ -10,6 +10,7 @@ from contextlib import suppress
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, again
 from consensus_lab.zookeeper.recipes.basics import Recipe
 from consensus_lab.zookeeper.recipes.exactly_once import create_numbered, create_once, delete_once
+from consensus_lab.zookeeper.recipes.locks import Lock
 
 
 class CuratorsMutex(Recipe):
@@ -27,6 +28,21 @@ class CuratorsMutex(Recipe):
 
     async def __aexit__(self, *error: object) -> None:
         await delete_once(self.zk, f"{self.path}/{self.mine}")
+
+
+class KazoosSemaphore(Recipe):
+    """It has one name for all its leases, and asks whether its lease exists after it has created it."""
+
+    async def __aenter__(self) -> None:
+        async with Lock(self.zk, f"{self.path}-__lock__"):
+            while not await again(self.zk.exists, f"{self.path}/kazoo"):
+                if await again(self.zk.get_children, self.path, watch=(changed := Watcher())):
+                    await changed
+                else:
+                    await create_once(self.zk, f"{self.path}/kazoo", ephemeral=True)
+
+    async def __aexit__(self, *error: object) -> None:
+        await delete_once(self.zk, f"{self.path}/kazoo")
 
 
 class KazoosDoubleBarrier(Recipe):

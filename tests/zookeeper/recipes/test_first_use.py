@@ -219,8 +219,7 @@ def test_waiting_ends_after_a_timeout(play: Any) -> None:
         assert [await barrier.wait(MOMENT), await queue.get(MOMENT), await queue.get(timeout=0)] == [False, None, None]
         await queue.put_all([b"1", b"2"])
         assert (await queue.get(timeout=0), await queue.holds_lock()) == (b"1", True)
-        with pytest.raises(RuntimeError, match="call `consume` or `release` first"):
-            await queue.get()
+        assert await queue.get() == b"2"
         assert [await queue.release(), await queue.release(), await queue.consume()] == [True, False, False]
 
     play(story)

@@ -23,6 +23,8 @@ SMALL: dict[type[Trial], Bound] = {
     **dict.fromkeys((waiting.Election, waiting.Barrier, data.Counter, data.Numbers, data.LoadBalancer), ONE_ANSWER),
     **dict.fromkeys((data.Party, data.Follower, data.Configuration, data.Worker), ONE_ANSWER),
     **dict.fromkeys((data.LockingQueueWithOneElement, data.ReplacedWorker, data.Reader), ONE_ANSWER),
+    data.ShallowParty: ONE_ANSWER,
+    waiting.Semaphore: ONE_ANSWER._replace(rounds=(1, 1)),
     data.Instance: ONE_ANSWER._replace(rounds=(2, 2)),
     data.Queue: ONE_ANSWER._replace(rounds=(1, 1)),  # c1 calls `put` twice in a round
     waiting.DoubleBarrierAfterACrash: Bound((2, 2)),
@@ -33,6 +35,7 @@ WITH_AN_EXPIRY = [(trial, Bound((2, 1), expiries=1)) for trial in (waiting.Barri
 TWO_ROUNDS = (
     *(waiting.Lock, waiting.HerdLock, waiting.SharedLock, waiting.LockBesideCurator, waiting.Election),
     *(waiting.DoubleBarrier, data.Counter, data.Party, data.Instance, data.Worker, data.ReplacedWorker),
+    data.ShallowParty,
 )
 THREE_ROUNDS = (data.Numbers, data.Follower, data.Configuration)
 NEED_THEIR_NODES = (waiting.Barrier, data.LoadBalancer, data.Reader)
@@ -48,6 +51,10 @@ LARGE: list[tuple[type[Trial], Bound]] = [
     (waiting.DoubleBarrierOfTheLesson, Bound((2, 2), C1)),
     (waiting.LockBesideCurator, Bound((1, 1, 1))),
     (waiting.SharedLock, Bound((2, 1, 1))),
+    (waiting.Semaphore, Bound((2, 1), C1, path_exists=False)),
+    (waiting.Semaphore, Bound((2, 1), expiries=1)),
+    (waiting.SemaphoreOfTwo, Bound((1, 1, 1))),
+    (waiting.SemaphoreBesideKazoo, Bound((2, 1), C1)),
     (waiting.Lock, Bound((2, 1), C1, expiries=1)),
     (data.Counter, Bound((2, 1), C1, expiries=1)),
     (data.Configuration, Bound((2, 1, 1))),

@@ -200,6 +200,14 @@ class Party(Following):
         return frozenset(data.decode() for data in seen.below("/p/").values())
 
 
+class ShallowParty(Party):
+    kind = membership.ShallowParty
+    wrong = ((type("WatchesAfterItHasRead", (WatchesAfterItHasRead, membership.ShallowParty), {}), "RESULT"),)
+
+    def truth(self, seen: Seen) -> frozenset[str]:
+        return frozenset(path.partition("-")[2] for path in seen.below("/p/"))
+
+
 class ReadsAndThenWatches(configuration.Follower):
     async def newer(self, known: bytes) -> bytes:
         while (data := await data_of(self.zk, self.path)) == known:

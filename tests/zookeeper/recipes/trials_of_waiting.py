@@ -7,10 +7,10 @@ from typing import Any
 
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again, enter, leave
-from consensus_lab.zookeeper.recipes import barriers, election, locks
+from consensus_lab.zookeeper.recipes import barriers, election, locks, semaphore
 from consensus_lab.zookeeper.recipes.basics import children_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
-from tests.zookeeper.recipes.others import CuratorsMutex, KazoosDoubleBarrier
+from tests.zookeeper.recipes.others import CuratorsMutex, KazoosDoubleBarrier, KazoosSemaphore
 from tests.zookeeper.recipes.searching import Seen, Trial, note, who
 
 SOLUTION = load_module(Path(__file__).parents[3] / "lessons/14_queues_and_barriers/solution.py")
@@ -72,6 +72,56 @@ class LockBesideCurator(Lock):
 
     def make(self, zk: ZooKeeper) -> Any:
         return (CuratorsMutex if who(zk) == "c2" else self.kind)(zk, "/p")
+
+
+class CountsWithoutTheLock(semaphore.Semaphore):
+    async def take_lease_in_turn(self, *, waits: bool) -> bool:
+        return await self.take_lease(waits=waits)
+
+
+class CountsAgainAfterALostAnswer(semaphore.Semaphore):
+    """Then it waits for its own lease."""
+
+    async def take_lease(self, *, waits: bool) -> bool:
+        async def attempt() -> None:
+            while len(await children_of(self.zk, "/p", changed := Watcher())) >= self.max_leases:
+                await changed
+            await self.zk.create(f"/p/{self.mine}", ephemeral=True)
+
+        await again(attempt)
+        return True
+
+
+class Semaphore(Trial):
+    kind = semaphore.Semaphore
+    wrong = ((CountsWithoutTheLock, "PROMISE"), (CountsAgainAfterALostAnswer, "DONE"))
+    nodes = ("/p", "/p-__lock__")
+    leases = 1
+
+    def make(self, zk: ZooKeeper) -> Any:
+        return self.kind(zk, "/p", max_leases=self.leases)
+
+    async def round(self, zk: ZooKeeper, recipe: Any, turn: int) -> None:
+        async with recipe:
+            note(zk, "holds")
+            await enter(who(zk))
+            note(zk, "gives back")
+            await leave(who(zk))
+
+    def always(self, seen: Seen) -> bool:
+        holders = sum(seen.last_note(client) == "holds" for client in seen.with_a_session)
+        return holders <= len(seen.below("/p/")) <= self.leases
+
+
+class SemaphoreOfTwo(Semaphore):
+    leases = 2
+
+
+class SemaphoreBesideKazoo(Semaphore):
+    """c2 is kazoo's."""
+
+    def make(self, zk: ZooKeeper) -> Any:
+        return KazoosSemaphore(zk, "/p") if who(zk) == "c2" else super().make(zk)
 
 
 class LeadsAtOnceTheSecondTime(election.Election):
