@@ -37,6 +37,7 @@ GROUPS: Mapping[str, Mapping[str, str]] = {
         "recipes.exactly_once": "create_numbered number create_once delete_once commit_once",
     },
     "locks": {"recipes.locks": "Lock Lock.acquire Lock.release Lock.contenders WriteLock ReadLock"},
+    "semaphore": {"recipes.semaphore": "Semaphore Semaphore.acquire Semaphore.release Semaphore.lease_holders"},
     "election": {"recipes.election": "Election Election.run"},
     "queues": {
         "recipes.queues": "Queue Queue.put Queue.get Queue.poll Queue.size LockingQueue LockingQueue.put "
@@ -53,7 +54,7 @@ GROUPS: Mapping[str, Mapping[str, str]] = {
     },
     "naming": {"recipes.naming": "Numbers Numbers.next Counter Counter.value Counter.add"},
     "groups": {
-        "recipes.membership": "Party Party.join Party.leave Party.members Party.changes",
+        "recipes.membership": "Party Party.join Party.leave Party.members Party.changes ShallowParty",
         "recipes.services": "Instance Instance.register Instance.stay_registered instances LoadBalancer "
         "LoadBalancer.take",
     },
@@ -108,6 +109,7 @@ def _summary(value: Any) -> str:
 def _is_awaited(value: Any) -> bool:
     if not inspect.isfunction(value):
         return False
+    value = inspect.unwrap(value)
     return inspect.iscoroutinefunction(value) or value.__annotations__.get("return", "").startswith("Awaitable")
 
 

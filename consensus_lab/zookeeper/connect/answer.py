@@ -7,7 +7,9 @@ import warnings
 from collections.abc import Awaitable, Callable
 from typing import Any, NoReturn
 
+from consensus_lab.zookeeper.client.errors import ZookeeperError
 from consensus_lab.zookeeper.client.states import ZnodeStat
+from consensus_lab.zookeeper.connect.errors import ADVICE
 
 FORGOTTEN = "a call to ZooKeeper was used without its answer: write `await` before it"
 
@@ -28,6 +30,11 @@ class Answer(asyncio.Future[Any]):
         """
         warnings.warn(f"{FORGOTTEN}, as in `if await zk.exists(path):`", RuntimeWarning, stacklevel=2)
         return True
+
+    def set_exception(self, error: type | BaseException, /) -> None:
+        if isinstance(error, ZookeeperError):
+            error.advice = ADVICE.get(type(error), "")
+        super().set_exception(error)
 
     def get(self, block: bool = True, timeout: float | None = None) -> Any:
         """The answer if it has come, as in a function that was given to `rawlink`. Nothing may block the event loop."""

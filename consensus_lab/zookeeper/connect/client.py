@@ -23,19 +23,19 @@ from consensus_lab.zookeeper.client import (
     ZooKeeper,
     operations,
 )
-from consensus_lab.zookeeper.client.api import Listener
+from consensus_lab.zookeeper.client.api import WATCH, Listener
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.watch_manager import Watching
-from consensus_lab.zookeeper.connect import watches
+from consensus_lab.zookeeper.connect import kazoo_locks, kazoo_recipes, watches
 from consensus_lab.zookeeper.connect.answer import begun
 from consensus_lab.zookeeper.connect.callbacks import outcome
+from consensus_lab.zookeeper.connect.calls import self_starting
 from consensus_lab.zookeeper.connect.connection import Connection
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
 from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
 from consensus_lab.zookeeper.connect.shortcuts import WithClient, at_once, missing
 from consensus_lab.zookeeper.connect.words import ask
-from consensus_lab.zookeeper.recipes import barriers, election, locks, membership, naming, queues
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 
 VERSION = re.compile(r"^\s*zookeeper[. ]version\s*[=:]\s*(\d+(?:\.\d+)+)", re.IGNORECASE | re.MULTILINE)
@@ -179,6 +179,7 @@ class Client(ZooKeeper, AsyncOnly):
 
     # -- repeating ---------------------------------------------------------------------------------------------------
 
+    @self_starting
     async def retry(self, func: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Call a function until it does not lose its connection or session: `await zk.retry(zk.get, "/a")`. It may be
         an `async def`, and must be safe to do twice. `command_retry` limits the tries.
@@ -198,14 +199,18 @@ class Client(ZooKeeper, AsyncOnly):
 
     # -- callbacks ---------------------------------------------------------------------------------------------------
 
-    def _check_function(self, function: object) -> None:
+    def _check_function(self, function: object, what: str = WATCH) -> None:
         try:
-            super()._check_function(function)
+            super()._check_function(function, what)
         except TypeError as error:
             raise NotAFunction(*error.args) from None
 
     def _tell(self, listener: Listener, state: KazooState) -> None:
-        rest = listener(state)
+        try:
+            rest = listener(state)
+        except Exception:
+            self.logger.exception("a listener failed for the state %s", state)
+            return
         if isinstance(rest, Coroutine):
             self.connection.listeners.add(self._finish_telling(listener, rest))
         elif rest is True:
@@ -238,20 +243,25 @@ class Client(ZooKeeper, AsyncOnly):
 
     DataWatch = WithClient(watches.DataWatch)
     ChildrenWatch = WithClient(watches.ChildrenWatch)
-    Barrier = WithClient(barriers.Barrier)
-    Counter = WithClient(naming.Counter)
-    DoubleBarrier = WithClient(barriers.DoubleBarrier)
-    Election = WithClient(election.Election)
-    Lock = WithClient(locks.Lock)
-    LockingQueue = WithClient(queues.LockingQueue)
-    Party = WithClient(membership.Party)
-    Queue = WithClient(queues.Queue)
-    ReadLock = WithClient(locks.ReadLock)
-    WriteLock = WithClient(locks.WriteLock)
+    Barrier = WithClient(kazoo_recipes.Barrier)
+    Counter = WithClient(kazoo_recipes.Counter)
+    DoubleBarrier = WithClient(kazoo_recipes.DoubleBarrier)
+    Election = WithClient(kazoo_locks.Election)
+    Lock = WithClient(kazoo_locks.Lock)
+    LockingQueue = WithClient(kazoo_recipes.LockingQueue)
+    Party = WithClient(kazoo_recipes.Party)
+    Queue = WithClient(kazoo_recipes.Queue)
+    ReadLock = WithClient(kazoo_locks.ReadLock)
+    Semaphore = WithClient(kazoo_locks.Semaphore)
+    ShallowParty = WithClient(kazoo_recipes.ShallowParty)
+    WriteLock = WithClient(kazoo_locks.WriteLock)
 
-    handler = missing("handler", "write asyncio.Event(), asyncio.create_task(...) and asyncio.sleep(...)")
-    ShallowParty = missing("ShallowParty", "write zk.Party(path, identifier)")
-    Semaphore = missing("Semaphore", f"write zk.Lock(path) for one holder, or {BESIDE}")
+    handler = missing(
+        "handler",
+        "write asyncio.Event(), asyncio.create_task(...) and asyncio.sleep(...). The classes of kazoo.recipe need a "
+        "client of kazoo: with this one, write zk.Lock(path), zk.DataWatch(path) and so on",
+    )
+    TreeCache = missing("TreeCache", f"write zk.add_watch(path, func, AddWatchMode.PERSISTENT_RECURSIVE), or {BESIDE}")
     SetPartitioner = missing("SetPartitioner", f"divide the work among the members of a zk.Party(path), or {BESIDE}")
     NonBlockingLease = missing("NonBlockingLease", f"write zk.Lock(path), or {BESIDE}")
     MultiNonBlockingLease = missing("MultiNonBlockingLease", BESIDE)
@@ -264,6 +274,7 @@ class KazooClient(Client):
 
     def __init__(self, hosts: Hosts = LOCAL, *given: Any, **options: Any) -> None:
         super().__init__(read_options(hosts, *given, **options))
+        self.connection.renews = True
         self.cnxn.event_thread.default_watchers[self._renew] = None
 
     def _renew(self, event: WatchedEvent) -> None:

@@ -18,10 +18,11 @@ from consensus_lab.zookeeper.client.errors import AuthFailedError, ConnectionClo
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState, WatchedEvent
+from consensus_lab.zookeeper.connect import obstacles
 from consensus_lab.zookeeper.connect.answer import Answer
 from consensus_lab.zookeeper.connect.callbacks import InOrder
 from consensus_lab.zookeeper.connect.errors import NoServer
-from consensus_lab.zookeeper.connect.obstacles import SHORT, LongRequests, Refusals, served_zxid
+from consensus_lab.zookeeper.connect.obstacles import SHORT, LongRequests, Refusals
 from consensus_lab.zookeeper.connect.options import RECONNECTING, Options, connect_string, parsed
 from consensus_lab.zookeeper.connect.retry import RetryFailedError
 from consensus_lab.zookeeper.connect.writer_search import find_writer
@@ -83,6 +84,7 @@ class Connection:
         self.me = options.name
         self.future: Callable[[], Answer] = _not_started
         self.wanted = False  # whether the program wants a session: it has started the client, and not closed it
+        self.renews = False  # whether the client begins a new session by itself after each expiry
         self.was_served = False  # in this session
         self.server: ServerAddress | None = None  # of the last connection
         self._numbers = count(1)
@@ -313,7 +315,10 @@ class Connection:
         served, watches = self.cnxn.state in SERVING, self.cnxn.watch_manager
         if self.send_thread.unanswered_watches:  # the server's limit may be below the size of one SetWatches
             watches.most_told = max(watches.most_told // 2, SHORT // 4)
+        if served and (reason := self._long_requests.blame_login(self.send_thread.longest_unproved)):
+            self._give_up(KeeperState.AUTH_FAILED, reason)
         self._long_requests.blame(self.cnxn.pending_queue, self.send_thread.longest_answered)
+        self.send_thread.longest_answered = 0  # the next server may have a lower limit
         self.cnxn.disconnected()
         return served
 
@@ -346,11 +351,19 @@ class Connection:
             self._options.log.warning("no server has accepted the client for its session timeout%s", refusals.told())
         if refusals.all_refuse_tls(cnxn.hosts.servers):
             self._give_up(KeeperState.CLOSED, f"no server accepts the client{refusals.told()}")
-        elif cnxn.last_zxid and isinstance(refusals.errors.get(server), ConnectionResetError | None):
-            zxid = await served_zxid(server, self._options.context)
-            if zxid is not None and zxid < cnxn.last_zxid and cnxn.state not in ENDED:
-                told = f"{server} is at zxid {zxid:#x}, but the client has seen {cnxn.last_zxid:#x}: data was lost"
-                self._give_up(KeeperState.EXPIRED_SESSION, told)
+            return
+        tls, status = self._options.context, None
+        if (cnxn.last_zxid or tls) and isinstance(refusals.errors.get(server), obstacles.HANGING_UP):
+            status = await obstacles.status_of(server, tls)
+        now, zxid = self.loop.time(), obstacles.served_zxid(status)
+        refusals.note_status(server, status, now)
+        if cnxn.state in ENDED:
+            return
+        if zxid is not None and zxid < cnxn.last_zxid:
+            told = f"{server} is at zxid {zxid:#x}, but the client has seen {cnxn.last_zxid:#x}: data was lost"
+            self._give_up(KeeperState.EXPIRED_SESSION, told)
+        elif tls and refusals.all_mute(cnxn.hosts.servers, now - obstacles.MUTE_TIMEOUTS * cnxn.session.timeout / 1000):
+            self._give_up(KeeperState.CLOSED, "every server hangs up on TLS: they must trust the client's `certfile`")
 
     def _give_up(self, state: KeeperState, reason: str) -> None:
         if self.was_served:

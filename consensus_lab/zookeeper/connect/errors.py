@@ -11,7 +11,16 @@ from kazoo import exceptions
 from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.zookeeper.client.errors import EXCEPTIONS, BadArgumentsError, ConnectionClosedError
+from consensus_lab.zookeeper.client.errors import (
+    EXCEPTIONS,
+    AuthFailedError,
+    BadArgumentsError,
+    ConnectionClosedError,
+    InvalidACLError,
+    NoAuthError,
+    SessionExpiredError,
+    ZookeeperError,
+)
 from consensus_lab.zookeeper.recipes.locks import LockTimeout
 
 
@@ -23,6 +32,19 @@ def _adopt_kazoos_errors() -> None:
 
 
 _adopt_kazoos_errors()
+
+ADVICE: dict[type[ZookeeperError], str] = {
+    SessionExpiredError: "the session has expired, and its ephemeral nodes and watches are gone. "
+    "`await zk.restart()` begins a new one; a KazooClient does that by itself",
+    ConnectionClosedError: "the client is closed. `await zk.start()` starts it again",
+    AuthFailedError: "a refused login has ended the session. A login is written add_auth('digest', 'alice:secret'), "
+    "and `await zk.restart()` begins a new session",
+    NoAuthError: "the ACL does not allow this (to create or delete, that of the parent). A wrong password shows only "
+    "here: compare the login with `await zk.get_acls(path)`",
+    InvalidACLError: "the ACL is empty, has an unknown scheme or a malformed identity, or uses the scheme 'auth', as "
+    "CREATOR_ALL_ACL does, without `await zk.add_auth(...)` before",
+}
+"""For the errors whose name and path do not tell what to do."""
 
 
 class NoServer(ConnectionError, KazooTimeoutError):  # type: ignore[misc]

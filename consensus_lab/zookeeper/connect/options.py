@@ -12,7 +12,7 @@ from typing import Any
 from kazoo.handlers.threading import SequentialThreadingHandler
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.zookeeper.client.arguments import AnyACL, access_list
+from consensus_lab.zookeeper.client.arguments import AnyACL, access_list, shown
 from consensus_lab.zookeeper.client.connect_string import ConnectStringParser
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 from consensus_lab.zookeeper.connect.retry import KazooRetry, retry_from
@@ -64,7 +64,7 @@ class Options:
 
     def __post_init__(self) -> None:
         if not isinstance(self.timeout, int | float) or not 0 < self.timeout < 2**31 / 1000:
-            raise ConfigurationError(f"timeout is a number of seconds, such as 10.0, not {cited(repr(self.timeout))}")
+            raise ConfigurationError(f"timeout is a number of seconds, such as 10.0, not {shown(self.timeout)}")
         if self.handler is not None and not isinstance(self.handler, SequentialThreadingHandler):
             raise ConfigurationError("leave out `handler`: this client runs on asyncio, with callbacks in their order")
         match self.client_id:
@@ -148,7 +148,7 @@ def connect_string(hosts: Hosts) -> str:
     if isinstance(hosts, str):
         return hosts
     if not isinstance(hosts, list | tuple) or not all(isinstance(each, str) for each in hosts):
-        raise ConfigurationError(f"write servers as 'a:2181,b:2181' or ['a:2181', 'b:2181'], not {cited(repr(hosts))}")
+        raise ConfigurationError(f"write servers as 'a:2181,b:2181' or ['a:2181', 'b:2181'], not {shown(hosts)}")
     return ",".join(hosts).replace(",/", "/")
 
 

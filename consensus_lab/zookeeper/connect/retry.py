@@ -15,7 +15,7 @@ from typing import Any
 from kazoo import exceptions, retry
 from kazoo.retry import ForceRetryError, RetryFailedError
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.zookeeper.client.arguments import shown
 from consensus_lab.zookeeper.connect.callbacks import outcome
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 
@@ -28,8 +28,9 @@ LOOKING = 0.1
 @dataclass
 class KazooRetry:
     """Repeats a function as `zk.retry` does: `await KazooRetry(max_tries=5)(zk.get, "/a")`. -1 or None tries for ever.
-    The pause begins at `delay` seconds and grows by the factor `backoff`. Raises RetryFailedError when the tries or the
-    seconds of `deadline` are used up.
+    The pause begins at `delay` seconds and grows by the factor `backoff`. Raises RetryFailedError when a try fails and
+    the tries or the seconds of `deadline` are used up. As in kazoo, a try that waits for a server is not interrupted:
+    put `asyncio.timeout` around the call for that.
     """
 
     max_tries: int | None = 1
@@ -103,7 +104,7 @@ def retry_from(name: str, given: Any) -> KazooRetry:
         return KazooRetry(**settings, ignore_expire=exceptions.SessionExpiredError in given.retry_exceptions)
     if not isinstance(given, Mapping) or not given.keys() <= set(SETTINGS):
         raise ConfigurationError(
-            f"{name} cannot be {cited(repr(given))}: write a dict such as {{'max_tries': 5, 'delay': 0.1}}, "
+            f"{name} cannot be {shown(given)}: write a dict such as {{'max_tries': 5, 'delay': 0.1}}, "
             f"with any of {', '.join(SETTINGS)}"
         )
     return KazooRetry(**given)

@@ -26,7 +26,7 @@ def at_once(name: str) -> Callable[..., Answer]:
 
 
 class WithClient(Generic[T]):
-    """Makes `zk.Lock(path, ...)` mean `Lock(zk, path, ...)`."""
+    """Makes `zk.Lock(path, ...)` mean `Lock(zk, path, ...)`, for a class of `connect`."""
 
     def __init__(self, kind: Callable[..., T]) -> None:
         self.kind = kind

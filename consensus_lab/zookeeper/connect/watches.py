@@ -64,6 +64,7 @@ class LastingWatch(ABC):
         self._task: asyncio.Task[None] | None = None
         self._settled = asyncio.Event()  # set after the first call of the function, or when there will be none
         self._error: Exception | None = None
+        self._awaiting = 0  # tasks that will get that error
         if func is not None:
             self(func)
 
@@ -83,7 +84,11 @@ class LastingWatch(ABC):
             raise ConfigurationError(
                 f"there is no function to call: write `await zk.{type(self).__name__}(path, func)`"
             )
-        yield from self._settled.wait().__await__()
+        self._awaiting += 1
+        try:
+            yield from self._settled.wait().__await__()
+        finally:
+            self._awaiting -= 1
         if self._error is not None:
             raise self._error
         return self
@@ -147,7 +152,8 @@ class LastingWatch(ABC):
             self._failed(error, "goes on after an error of its function")
 
     def _failed(self, error: Exception, how: str) -> None:
-        self._zk.logger.error("the %s of %s %s", type(self).__name__, self.path, how, exc_info=error)
+        if self._settled.is_set() or not self._awaiting:
+            self._zk.logger.error("the %s of %s %s", type(self).__name__, self.path, how, exc_info=error)
         if not self._settled.is_set():
             self._error = error
 
@@ -169,6 +175,11 @@ class DataWatch(LastingWatch):
         self._with_event = _takes(func, 3)
         if not self._with_event and not _takes(func, 2):
             raise TypeError("write the function of a DataWatch as `def changed(data, stat):`")
+
+    def _changed(self, event: WatchedEvent) -> None:
+        if event.type is EventType.NONE:  # as in kazoo, this event explains a change that is found in a new session
+            self._event = self._event or event
+        super()._changed(event)
 
     async def _read(self) -> tuple[object, tuple[Any, ...]]:
         while True:

@@ -165,7 +165,12 @@ def test_the_pure_client_does_not_import_kazoo() -> None:
         (lambda zk: zk.transaction().__enter__(), "write `async with`"),
         (lambda zk: zk.Lock("/a").__enter__(), "`async with"),
         (lambda zk: zk.handler, "asyncio.Event"),
-        (lambda zk: zk.Semaphore, r"write zk.Lock\(path\)"),
+        (lambda zk: zk.NonBlockingLease, r"write zk.Lock\(path\)"),
+        (lambda zk: zk.TreeCache, "PERSISTENT_RECURSIVE"),
+        (lambda zk: kazoo.client.Lock(zk, "/a"), r"write zk.Lock\(path\)"),
+        (lambda zk: zk.add_listener(5), "a listener is a function of one state, not 5$"),
+        (lambda zk: zk.create("/a", "s"), "not 's'$"),
+        (lambda zk: zk.set("/a", b"", None), "not None$"),
     ],
 )
 def test_a_mistake_gets_a_sentence_that_says_what_to_write(stage: Stage, mistake: Any, sentence: str) -> None:

@@ -160,6 +160,7 @@ def test_a_watch_goes_on_after_an_error_but_not_without_the_right(
         await zk.create("/secret", acl=[make_digest_acl("alice", "secret", all=True)])
         with pytest.raises(NoAuthError):
             await zk.DataWatch("/secret", print)
+        zk.DataWatch("/secret", print)  # nobody awaits this one, so its error is logged
 
         @zk.DataWatch("/a")
         def changed(data: bytes, stat: object) -> None:

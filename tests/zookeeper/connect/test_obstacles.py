@@ -49,7 +49,7 @@ def test_a_request_over_the_limit_ends_every_loop(tmp_path: Path, limit: int, si
         Stage(server).play(story)
 
 
-def test_a_request_of_a_size_that_has_worked_is_repeated_however_often(stage: Stage) -> None:
+def test_a_request_of_a_size_that_has_worked_is_repeated_for_longer(stage: Stage) -> None:
     async def story(zk: Client) -> None:
         await zk.create("/big", bytes(5000))
         for _ in range(3):
@@ -60,6 +60,78 @@ def test_a_request_of_a_size_that_has_worked_is_repeated_however_often(stage: St
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("consensus_lab.zookeeper.connect.obstacles.TRIES_BELOW_DEFAULT", 2)
+        stage.play(story)
+
+
+@pytest.mark.long
+def test_a_request_ends_its_loop_after_the_limit_was_lowered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(zk: Client) -> None:
+        await zk.create("/big", bytes(5000))
+        zk.set_hosts(f"127.0.0.1:{lower.port}{zk.chroot}")
+        await zk.restart()
+        with pytest.raises(MarshallingError, match="lost 3 times over it"):
+            await again(zk.set, "/big", bytes(5000))
+
+    monkeypatch.setattr("consensus_lab.zookeeper.connect.obstacles.TRIES_IF_IT_HAS_WORKED", 3, raising=False)
+    with serving(tmp_path / "a", "forceSync=no") as server, serving(tmp_path / "b", "jute.maxbuffer=4096") as lower:
+        Stage(server).play(story)
+
+
+def test_an_answer_over_the_limit_ends_every_loop(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(zk: Client) -> None:
+        await zk.create("/big", bytes(5000))
+        with pytest.raises(MarshallingError, match=r"/big: the answer has \d+ bytes.* over more nodes"):
+            await zk.retry(zk.get, "/big")
+        assert await again(zk.exists, "/big")
+
+    monkeypatch.setattr("consensus_lab.zookeeper.client.send_thread.LONGEST_ANSWER", 4096)
+    stage.play(story)
+
+
+def test_a_credential_over_the_limit_ends_the_session(stage: Stage) -> None:
+    async def story(zk: Client) -> None:
+        with pytest.raises(AuthFailedError, match=r"a credential has \d+ bytes.* lost 3 times.*jute.maxbuffer"):
+            await zk.add_auth("digest", "alice:" + "x" * (1 << 20))
+        await zk.restart()
+        assert await zk.exists("/")
+
+    stage.play(story)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("status", [b"", b"This ZooKeeper instance is not currently serving requests\n"])
+def test_servers_that_hang_up_on_tls_are_given_up_unless_they_only_lack_a_quorum(
+    stage: Stage, tmp_path: Path, status: bytes
+) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    make_store(tmp_path)
+    context.load_cert_chain(tmp_path / "certificate.pem", tmp_path / "key.pem")
+    asked = asyncio.Semaphore(0)
+
+    async def hang_up(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if await reader.read(4) == b"srvr":
+            writer.write(status)
+            asked.release()
+        writer.close()
+
+    async def story(zk: Client) -> None:
+        async with await asyncio.start_server(hang_up, "127.0.0.1", 0, ssl=context) as secure:
+            zk.set_hosts(f"127.0.0.1:{secure.sockets[0].getsockname()[1]}{zk.chroot}")
+            zk.options.context = ssl.create_default_context(cafile=tmp_path / "certificate.pem")
+            zk.options.context.check_hostname = False
+            zk.cnxn.session = replace(zk.cnxn.session, timeout=200)
+            zk.cnxn.host.hang_up()
+            if status:
+                await asked.acquire()
+                await asked.acquire()
+                assert zk.state == "SUSPENDED"
+            else:
+                with pytest.raises(ConnectionClosedError, match="every server hangs up on TLS"):
+                    await again(zk.exists, "/")
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("consensus_lab.zookeeper.connect.obstacles.MUTE_TIMEOUTS", 0, raising=False)
+        patch.setattr("consensus_lab.zookeeper.connect.obstacles.PATIENCE", PATIENCE)
         stage.play(story)
 
 

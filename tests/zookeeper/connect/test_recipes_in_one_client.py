@@ -154,7 +154,7 @@ def test_tasks_that_share_one_lock_object_are_told_to_use_their_own(play: Callab
     async def story(zk: ZooKeeper, other: ZooKeeper) -> None:
         lock = Lock(zk, "/lock")
         async with lock:
-            with pytest.raises(RuntimeError, match="give each task a Lock of its own"):
+            with pytest.raises(RuntimeError, match=r"`release` first\. Give each other task a Lock of its own"):
                 await asyncio.create_task(lock.__aenter__())
         async with lock:  # one after the other is fine
             pass
