@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import textwrap
@@ -11,7 +12,7 @@ from kazoo.client import KazooClient
 
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS
 from consensus_lab.zookeeper.testing import Ensemble, LostAnswerError, Server, server
-from tests.conftest import REPO, missing, needs
+from tests.conftest import REPO, missing
 from tests.course.printed_examples import both
 from tests.zookeeper.serve.apache import JAR, JARS
 from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
@@ -40,6 +41,15 @@ def run_pytest(folder, *arguments):
     return ended.stdout + ended.stderr
 
 
+def write_zkcli(folder):
+    """Put Apache's shell into this folder. Returns whether it is installed."""
+    java = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+    script = folder / "zkCli.sh"
+    script.write_text(f'#!/bin/sh\nexec {java} -cp "{JARS}" org.apache.zookeeper.ZooKeeperMain "$@"\n')
+    script.chmod(0o755)
+    return bool(shutil.which("java")) and JAR.exists()
+
+
 def test_both_languages_show_the_same_examples():
     english, chinese = both(PAGE)
     assert examples(chinese) == EXAMPLES
@@ -49,10 +59,11 @@ def test_both_languages_show_the_same_examples():
 
 @pytest.mark.long
 def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
-    printed = run_pytest(tmp_path, f"--ignore={JAVA}")
+    has_java = write_zkcli(tmp_path)
+    printed = run_pytest(tmp_path, *([] if has_java else [f"--ignore={JAVA}"]))
     failures = re.split(r"^_+ test_\w+ _+$", printed.partition("short test summary")[0], flags=re.M)[1:]
     for name, (code, shown) in EXAMPLES.items():
-        if name != JAVA:
+        if has_java or name != JAVA:
             verdicts = re.findall(rf"^([A-Z]+) {name}::", printed, re.M)
             assert verdicts == ["FAILED" if shown else "PASSED"] * code.count("def test_"), printed
         own = "".join(text for text in failures if f"\n{name}:" in text)
@@ -60,6 +71,8 @@ def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
         lines = [re.escape(line).replace(r"\.\.\.", ".*") for line in shown.splitlines()]
         between = "\n" if code.count("def test_") == 1 else "\n(?:.*\n)*"
         assert re.search(f"^{between.join(lines)}$", real, re.M), real
+    if not has_java:
+        missing("the example with Java needs Apache ZooKeeper: apt install zookeeper")
 
 
 @pytest.mark.long
@@ -70,18 +83,6 @@ def test_the_example_of_the_readme_finds_the_counter_that_counts_twice():
     with server() as zookeeper, pytest.raises(LostAnswerError, match="asks to write '1' into /visits") as raised:
         names["test_a_visit_counts_once"](zookeeper)
     assert [case.outcome() for case in raised.value.tried.failures] == ["wrong result"]
-
-
-@pytest.mark.long
-def test_the_example_with_java_passes(tmp_path):
-    java = f"{needs('java')} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
-    if not JAR.exists():
-        missing("needs Apache ZooKeeper: apt install zookeeper")
-    script = tmp_path / "zkCli.sh"
-    script.write_text(f'#!/bin/sh\nexec {java} -cp "{JARS}" org.apache.zookeeper.ZooKeeperMain "$@"\n')
-    script.chmod(0o755)
-    printed = run_pytest(tmp_path, JAVA)
-    assert "1 passed" in printed, printed
 
 
 def test_the_reference_has_every_call_and_every_typed_word():

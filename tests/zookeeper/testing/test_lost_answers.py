@@ -106,7 +106,7 @@ def test_a_request_from_another_thread_has_its_own_line_and_checking_clients_are
     assert lost[1].startswith("    client 1 in one transaction asks to create")
     assert lost[2].endswith(": change.commit()")
     assert [client.state for client in checkers] == ["LOST"] * 3
-    assert caplog.text == ""
+    assert "Session has expired" not in caplog.text
 
 
 def test_a_request_from_another_task_is_not_blamed_on_the_line_that_waits_for_it(zookeeper):

@@ -76,51 +76,52 @@ def test_workers_have_their_own_servers_and_each_test_an_empty_tree(project):
     assert project.folders_left() == []
 
 
+MISTAKES = """
+import pytest
+
+def test_passes(zookeeper):
+    zookeeper.advance_time(111)
+
+def test_fails(zookeeper):
+    zookeeper.advance_time(222)
+    zookeeper.restart()
+    zookeeper.expire_session(None)
+
+@pytest.mark.zookeeper("tickTime=5")
+def test_wrong_marker(zookeeper):
+    pass
+
+def test_unused(zookeeper):
+    zookeeper.lose_next_answer("/never")
+    zookeeper.pause()
+
+@pytest.fixture(scope="module")
+def too_wide(zookeeper):
+    pass
+
+def test_too_wide(too_wide):
+    pass
+
+@pytest.fixture(scope="module")
+def shared(_zookeeper_kept):  # in place of `with server()`, which would start one more
+    return _zookeeper_kept.fresh(None, {})
+
+@pytest.mark.zookeeper(tickTime=5)
+def test_marker_without_effect(shared):
+    pass
+
+@pytest.fixture
+def needs_it_at_the_end(zookeeper):
+    yield
+    assert zookeeper.sessions == []
+
+def test_ends_paused(zookeeper, needs_it_at_the_end):
+    zookeeper.pause()
+"""
+
+
 def test_only_a_failure_shows_the_faults_and_the_log(project):
-    project.write(
-        test_it="""
-        import pytest
-
-        def test_passes(zookeeper):
-            zookeeper.advance_time(111)
-
-        def test_fails(zookeeper):
-            zookeeper.advance_time(222)
-            zookeeper.restart()
-            zookeeper.expire_session(None)
-
-        @pytest.mark.zookeeper("tickTime=5")
-        def test_wrong_marker(zookeeper):
-            pass
-
-        def test_unused(zookeeper):
-            zookeeper.lose_next_answer("/never")
-            zookeeper.pause()
-
-        @pytest.fixture(scope="module")
-        def too_wide(zookeeper):
-            pass
-
-        def test_too_wide(too_wide):
-            pass
-
-        @pytest.fixture(scope="module")
-        def shared(_zookeeper_kept):  # in place of `with server()`, which would start one more
-            return _zookeeper_kept.fresh(None, {})
-
-        @pytest.mark.zookeeper(tickTime=5)
-        def test_marker_without_effect(shared):
-            pass
-
-        @pytest.fixture
-        def needs_it_at_the_end(zookeeper):
-            yield
-            assert zookeeper.sessions == []
-
-        def test_ends_paused(zookeeper, needs_it_at_the_end):
-            zookeeper.pause()
-        """
-    )
+    project.write(test_it=MISTAKES)
     shown = project.run(*PYTEST, "-s")
     before, _, section = shown.partition("Faults and log of zookeeper")
     assert "FAULT advance_time(222)\n" in section, shown

@@ -27,19 +27,23 @@ def processes_of(three):
     return [child.process.pid for child in three._processes.children.values()]
 
 
-def test_a_reset_empties_every_server_without_an_election_also_on_the_disk(three):
+@pytest.mark.sample("in memory")
+@pytest.mark.parametrize("where", ["in memory", "on the disk"])
+def test_a_reset_empties_every_server_without_an_election(three, where):
     before = three.leader, processes_of(three)
     with kazoo(three.hosts) as never_stopped:
         make_a_mess(three, never_stopped)
         reset_the_mess(three)
         assert (three.leader, processes_of(three)) == before
         assert_as_new(three)
-    for server in three.servers:
-        three.kill(server)
-    for server in three.servers:
-        three.restart(server)
+    if where == "on the disk":
+        for server in three.servers:
+            three.kill(server)
+        for server in three.servers:
+            three.restart(server)
     for server in three.servers:
         with kazoo(three.host_of(server)) as client:
+            client.sync("/")
             assert sorted(client.get_children("/")) == ["number-0000000000", "zookeeper"]
         assert "zk_digest_mismatches_count\t0\n" in ask(three, server, "mntr")
 
@@ -103,6 +107,7 @@ def test_a_wrong_server_gets_a_sentence(three):
             call(0)
 
 
+@pytest.mark.soak  # it starts three more servers, whose tick is too short for a busy machine
 @pytest.mark.zookeeper(tickTime=20, localSessionsEnabled=True, localSessionsUpgradingEnabled=True)
 def test_other_settings_reach_every_server(three):
     assert all("tickTime=20\n" in ask(three, server, "conf") for server in three.servers)

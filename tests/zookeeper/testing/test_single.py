@@ -32,6 +32,7 @@ def once_in(state, client):
     return reached
 
 
+@pytest.mark.sample("pause", "kill")
 @pytest.mark.parametrize("last", ["heal", "pause", "kill"])
 def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
     with kazoo(zookeeper.hosts) as never_stopped:
@@ -88,8 +89,10 @@ def test_a_session_is_named_as_people_have_it(zookeeper, given):
 
 def test_one_fault_after_another_does_not_depend_on_what_the_client_has_noticed(zookeeper):
     with kazoo(zookeeper.hosts) as client:
-        first, away = client.client_id[0], once_in(KazooState.SUSPENDED, client)
+        first = client.client_id[0]
         assert [zookeeper.drop_connections(client) for _ in range(3)] == [1, 1, 1]
+        client.retry(client.exists, "/")
+        away = once_in(KazooState.SUSPENDED, client)
         zookeeper.cut_off(client)
         assert away.wait(PATIENCE)
         zookeeper.expire_session(client)
@@ -229,6 +232,7 @@ def test_the_next_test_has_the_usual_settings_again(zookeeper):
     assert "tickTime=200\n" in four_letters(zookeeper.port, "conf")
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("start", "sentence"),
     [
