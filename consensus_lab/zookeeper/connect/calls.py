@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
+from contextlib import suppress
 from functools import wraps
 from typing import Any, NoReturn, TypeVar, cast
 
@@ -96,9 +97,9 @@ def self_starting(method: F) -> F:
 
     @wraps(method)
     def call(*given: Any, **named: Any) -> Call:
-        loop = asyncio.get_running_loop()
         made = Call(method(*given, **named))
-        loop.call_soon(made.begin_unless_taken)
+        with suppress(RuntimeError):  # another thread has no event loop, and hands the call to one
+            asyncio.get_running_loop().call_soon(made.begin_unless_taken)
         return made
 
     return cast(F, call)

@@ -74,6 +74,7 @@ def test_retry_is_done_without_await_and_also_as_a_task(stage: Stage) -> None:
         zk.retry(done.set)  # as in a plain listener
         await done.wait()
         assert await asyncio.create_task(zk.retry(zk.create, "/once")) == "/once"
+        assert await (await asyncio.to_thread(zk.retry, zk.exists, "/once"))
         cancelled = asyncio.create_task(zk.retry(never.wait))
         cancelled.cancel()
         await asyncio.wait([cancelled])

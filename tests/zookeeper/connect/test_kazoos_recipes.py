@@ -211,6 +211,17 @@ def test_on_a_client_of_connect_it_ends_and_says_what_to_write(stage: Stage, kin
     stage.play(story)
 
 
+def test_an_element_is_no_longer_held_after_an_expiry(stage: Stage) -> None:
+    async def story(zk: Client) -> None:
+        queue = zk.LockingQueue("/p")
+        await queue.put(b"1")
+        await queue.get()
+        stage.expire(zk)
+        assert [await queue.holds_lock(), await queue.consume(), await queue.get()] == [False, False, b"1"]
+
+    stage.play(story, KazooClient)
+
+
 def test_a_lock_whose_place_is_deleted_stands_in_line_again(stage: Stage) -> None:
     async def story(zk: Client) -> None:
         holder, waiting = await behind_another(stage, "Lock", zk.Lock("/p"))
