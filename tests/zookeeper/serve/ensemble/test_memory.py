@@ -194,6 +194,33 @@ def test_a_long_history_is_written_while_it_arrives_and_the_epoch_only_after_it(
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("with_tree", [False, True])
+def test_a_half_written_history_is_cut_like_any_other(tmp_path: Path, with_tree: bool) -> None:
+    """The leader is lost before NEWLEADER. What it has sent is in the tree by then, and has left the memory."""
+
+    async def story() -> None:
+        async with playing(tmp_path, 1) as ensemble:
+            learners = await ensemble.elect(3)
+            line, _ = await greeted(learners)
+            tree = m.SNAP(EPOCH, None), b"".join(body_of(Database())) + SIGNATURE
+            line.say(*(tree if with_tree else [m.DIFF(Zxid(1, 50))]), Missed(writes(1, 50)))
+            await until(lambda: version(ensemble) > 40)
+            line.close()
+            line, last = await greeted(learners)
+            assert last > Zxid(1, 40)
+            assert last_logged(ensemble.member.folder, 2 << 32, 1)[0].zxid == last, "it names only what is on disk"
+            assert ensemble.member.process.current_epoch == 0
+            line.say(m.TRUNC(Zxid(1, 5)), Missed(writes(6, 7)), NEWLEADER)
+            assert await line.hear(m.ACK, Acks) == m.ACK(EPOCH)
+            assert last_logged(ensemble.member.folder, 1 << 32 | 99, 100) == writes(1, 7)
+            line.say(m.UPTODATE(), m.PING(EPOCH))
+            await line.hear(m.PING)
+            assert version(ensemble) == 7
+
+    asyncio.run(story())
+
+
+@pytest.mark.long
 def test_a_follower_stops_reading_while_its_disk_is_behind(tmp_path: Path, disk: Disk) -> None:
     async def story() -> None:
         async with playing(tmp_path, 1) as ensemble:
