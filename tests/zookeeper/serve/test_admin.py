@@ -115,9 +115,12 @@ def test_every_answer_is_laid_out_as_by_apache(tmp_path: Path) -> None:
 
     with serving(tmp_path / "ours", *LINES) as server:
         ours = told(server, server.server.admin_port)
-    with reserved_port() as port, apache(tmp_path, *LINES, f"admin.serverPort={port}") as server:
-        with socket.create_connection(("127.0.0.1", server.port)):  # as a probe that Apache took and forgot
-            assert told(server, port) == ours
+    with (
+        reserved_port() as port,
+        apache(tmp_path, *LINES, f"admin.serverPort={port}") as server,
+        socket.create_connection(("127.0.0.1", server.port)),  # as a probe that Apache took and forgot
+    ):
+        assert told(server, port) == ours
 
 
 def test_a_head_request_gets_only_the_head(server: Running) -> None:
