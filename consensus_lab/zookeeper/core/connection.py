@@ -100,6 +100,7 @@ class Connection:
         "session",
         "throttled",
         "timeout",
+        "too_long",
         "written",
     )
 
@@ -114,6 +115,7 @@ class Connection:
         self.followers: deque[Follower] = deque()  # reads that wait for earlier writes
         self.full = False  # `rest` may have complete requests, which wait until earlier ones are answered
         self.closing = False  # close after `out` is sent; all further requests are ignored
+        self.too_long = 0  # the length of the request that has closed it, if that was over the limit
         self.throttled = False  # the current data waited too long: refuse its requests
         self.old_client = False  # the client is older than read-only mode: its messages have no such field
         self.sasl: SaslExchange | None = None

@@ -244,7 +244,8 @@ class Server:
                 said += read(connection, xid, data, at + 12, stop)
             at = stop
         connection.full = said >= MOST_ANSWERED
-        if end - at >= 4 and not 8 <= LENGTH.unpack_from(data, at)[0] <= longest:
+        if end - at >= 4 and not 8 <= (length := LENGTH.unpack_from(data, at)[0]) <= longest:
+            connection.too_long = length if length > longest else 0
             connection.close()  # invalid length: close the connection without a reply
         self._count(connection, count, xid, type)
         return at

@@ -132,7 +132,8 @@ class Loader:
                 break
             (length,) = _int(data, path_end)
             if not -1 <= length <= longest:
-                raise self._error(f"has a node of {length} bytes")
+                way_out = "; raise jute.maxbuffer here, or delete that node" if length > 0 else ""
+                raise self._error(f"has a node of {length} bytes, {path[:200]!r}{way_out}")
             end = needed + length if length > 0 else needed
             if (needed := end + NODE.size) > size:
                 break

@@ -16,6 +16,11 @@ from consensus_lab.zookeeper.quorum.errors import PeerError
 ONE_ADDRESS, SEVERAL_ADDRESSES = -65536, -65535
 """The two versions of a greeting."""
 
+FIRST_PACKETS = (11, 16)
+"""The types of FOLLOWERINFO and OBSERVERINFO, with which a connection to the quorum port begins."""
+
+SWAPPED = "are the two ports in a line server.N swapped? The quorum port comes first"
+
 LONGEST_GREETING = 2048
 LONGEST_NOTIFICATION = 512 * 1024
 """In bytes. Apache's servers have the same limit."""
@@ -52,9 +57,19 @@ def encode_greeting(greeting: Greeting) -> bytes:
     return GREETING.pack(version, greeting.sid, len(text.encode())) + text.encode()
 
 
+def refuse_greeting(data: bytes) -> None:
+    """Raise PeerError if the first bytes on a quorum port are meant for an election port."""
+    if len(data) >= GREETING.size:
+        version, sid, _ = GREETING.unpack_from(data)
+        if version in (ONE_ADDRESS, SEVERAL_ADDRESSES):
+            raise PeerError(f"server {sid} sends an election greeting to the quorum port; {SWAPPED}")
+
+
 def greeting_length(head: bytes) -> int:
     """Return the number of bytes after the first 20. Raises PeerError."""
     version, _, length = GREETING.unpack(head)
+    if version >> 32 in FIRST_PACKETS:
+        raise PeerError(f"it sends a learner's first packet to the election port; {SWAPPED}")
     if version not in (ONE_ADDRESS, SEVERAL_ADDRESSES):
         raise PeerError(f"its greeting has the unknown version {version}")
     if not 0 < length <= LONGEST_GREETING:

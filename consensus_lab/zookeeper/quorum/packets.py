@@ -236,7 +236,10 @@ class PacketReader:
         Most packets have the same ids as the one before. Raises PeerError.
         """
         if not -1 <= length <= self._longest:
-            raise PeerError(f"it announces a packet of {length} bytes; jute.maxbuffer allows {self._longest}")
+            raise PeerError(
+                f"it announces a packet of {length} bytes, and {self._longest} are allowed between members (twice "
+                "jute.maxbuffer, at least 64 MiB); give all members the same jute.maxbuffer"
+            )
         end = at + _head.size + length if length > 0 else at + _head.size
         if data.startswith(self._last_ids, end):
             return end, self._last_ids, end + len(self._last_ids)

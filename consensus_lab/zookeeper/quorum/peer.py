@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.protocols.zab.learner import LEARNING
@@ -34,6 +34,16 @@ from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
 
 
+class GivenUp(NamedTuple):
+    """Why a server has left its role, and how far it had come. Only the server's log reads this."""
+
+    reason: str
+    state: State
+    zab_state: ZabState
+    leader: Address | None  # None for a learner whose connection was closed by the other end
+    missing: frozenset[Address]  # the voters that a leader lacked, if they cost it its quorum
+
+
 @dataclass
 class QuorumPeer(LostDataPeer):
     """Apache ZooKeeper 3.9, QuorumPeer, and the parts of LearnerHandler and Follower that serve clients."""
@@ -43,6 +53,7 @@ class QuorumPeer(LostDataPeer):
     observer_master: ObserverMaster = field(default_factory=ObserverMaster, init=False)
     read_only_after: float = field(default=0, kw_only=True)  # seconds without a leader until clients may read; 0: never
     is_searching: bool = field(default=False, init=False)  # whether this server looks for a leader
+    given_up: GivenUp | None = field(default=None, init=False, repr=False, compare=False)  # its last role
 
     @property
     def client_service(self) -> ClientService:
@@ -60,6 +71,23 @@ class QuorumPeer(LostDataPeer):
             self.history.stop_serving()
         if self.read_only_after and not self.lacks_data:
             self.watch_for_quorum(ctx)
+
+    def give_up(self, reason: str, ctx: Context) -> None:
+        """Also keep what the log will say of it."""
+        missing = self.missing_voters(ctx) if self.state is State.LEADING else frozenset()
+        self.given_up = GivenUp(reason, self.state, self.zab_state, self.leader, missing)
+        super().give_up(reason, ctx)
+
+    def missing_voters(self, ctx: Context) -> frozenset[Address]:
+        """Return the voters that have not come as far as this leader, or none if a quorum has."""
+        if self.zab_state is ZabState.BROADCAST:
+            there = {each for each, handler in self.handlers.items() if self.tick <= handler.deadline}
+        elif self.zab_state is ZabState.SYNCHRONIZATION:
+            there = self.entered
+        else:
+            there = self.electing if self.epoch_chosen else self.connecting
+        there = {ctx.me, *there} - self.without_data
+        return frozenset() if self.quorum.reached(there) else frozenset(self.quorum.members - there)
 
     # -- without a quorum ----------------------------------------------------------------------------------------------
 

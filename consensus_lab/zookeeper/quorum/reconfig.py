@@ -41,6 +41,7 @@ class Reconfigurator:
     synced: Callable[[], Iterable[Address]]  # the leader and the followers that are up to date
     latest: Membership  # the latest configuration, whether it is active yet or not
     may_be_one: bool  # standaloneEnabled=false: a single server may form an ensemble
+    on_no_quorum: Callable[[Membership, set[Address]], None] | None = None  # gets the refused one, and `synced`
 
     def next(self, asked: ReconfigRequest, zxid: int) -> Membership:
         """Return the requested configuration, with `zxid` as its version. Raises KeeperError."""
@@ -55,6 +56,8 @@ class Reconfigurator:
         if len(wished.voters) < (1 if self.may_be_one else 2):
             raise KeeperError(Code.BADARGUMENTS)
         if not wished.quorum.reached(self.synced()):
+            if self.on_no_quorum is not None:
+                self.on_no_quorum(wished, set(self.synced()))
             raise KeeperError(Code.NEWCONFIGNOQUORUM)
         return replace(wished, version=zxid)
 

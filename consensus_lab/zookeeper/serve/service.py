@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.core.acl import X509Provider
 from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Latency
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.connection_limits import Admission, BlueThrottle
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
@@ -82,6 +83,7 @@ class Service:
         self._metrics = metrics
         self._submit = submit
         self._users = users
+        self._complaints = Complaints()
         self._sessionless: dict[Client, float] = {}
         self._gathered: list[Any] = []  # the next batch: log records, or on a learner forwarded writes
         self._heard: list[Connection] = []  # connections that sent data in this turn
@@ -217,6 +219,12 @@ class Service:
 
     def _take_in(self, connection: Connection, data: bytes) -> None:
         self.core.receive(connection, data, now())
+        if connection.too_long:
+            self._complaints.complain(
+                self,
+                f"network: closing the connection of the client {connection.address}: its request has "
+                f"{connection.too_long} bytes, and jute.maxbuffer allows {self.core.settings.longest_frame}",
+            )
         if connection.full:
             self.clients[connection].hold(FULL)
         self._heard.append(connection)

@@ -20,14 +20,14 @@ from consensus_lab.kernel import Address
 from consensus_lab.net.host import Host
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
-from consensus_lab.protocols.zab.messages import NEWLEADER, Closed, Connect, Connected
+from consensus_lab.protocols.zab.messages import NEWLEADER, UPTODATE, Closed, Connect, Connected
 from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Configuration, Proposed
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
-from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable
+from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, written
 from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
 from consensus_lab.zookeeper.serve.ensemble.election_port import ElectionPort, sid_of
 from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
@@ -38,6 +38,7 @@ from consensus_lab.zookeeper.serve.ensemble.masters import Masters
 from consensus_lab.zookeeper.serve.ensemble.measures import SYNCS
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
 from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
+from consensus_lab.zookeeper.serve.ensemble.network.roles import Roles
 from consensus_lab.zookeeper.serve.ensemble.network.search import Search
 from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection
 from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable
@@ -88,6 +89,7 @@ class QuorumBus:
         self.history = history  # the log files are read for learners; None: the process reads them itself
         self.patience = max(PATIENCE, patience)  # Apache's learner reads nothing while it writes a snapshot
         self.is_open = False
+        self.roles = Roles(known, links.complaints, patience)
         self._listening = listening
         self._links = links
         self.receive_snapshot = receive_snapshot
@@ -101,6 +103,7 @@ class QuorumBus:
         self.observers = links.callers("observerMasterPort", within, partial(self._admit, of_observer=True))
         self._connections: dict[Address, Connection] = {}  # the current connection to each server
         self._open: set[Connection] = set()
+        self._refused: set[Connection] = set()  # open ones that this server is closing because of a fault
         self._calling: dict[Address, tuple[int, asyncio.Task[None]]] = {}
         self._unflushed: dict[Connection, None] = {}
         self._last: tuple[Any, bytes] = None, b""
@@ -212,7 +215,13 @@ class QuorumBus:
 
     def _say(self, connection: Connection, message: Any) -> None:
         if type(message) in SYNCS:
+            assert connection.peer is not None
+            assert connection.transport is not None
             self._synchronised(type(message))
+            caller = connection.transport.get_extra_info("peername")
+            self.roles.joins(connection.peer, caller[0] if caller else "an unknown address", type(message))
+        elif type(message) is UPTODATE and connection.peer is not None:
+            self.roles.has_joined(connection.peer)
         connection.say(message, self._encode)
         self._unflushed[connection] = None
 
@@ -225,7 +234,8 @@ class QuorumBus:
             self._calling.pop(peer)[1].cancel()
         connection = self._connections.pop(peer, None)
         if connection is not None:
-            LOG.warning("quorum: closing the connection to %s: %s", peer, self._host.reason)
+            if not connection.learns:
+                self.roles.drops(peer, self._host.reason)
             connection.hang_up()
             if not connection.is_accepted:
                 connection.tell(Closed())
@@ -299,6 +309,18 @@ class QuorumBus:
         if connection.peer is not None and self.is_current(connection):
             del self._connections[connection.peer]
             connection.tell(Closed())
+            if not connection.learns and connection not in self._refused and self._search is not None:
+                self.roles.has_left(connection.peer)
+        self._refused.discard(connection)
+
+    def refuse(self, connection: Connection, fault: PeerError) -> None:
+        """Log why the connection to a known server is about to be closed."""
+        assert connection.peer is not None
+        self._refused.add(connection)
+        if connection.learns:
+            self.roles.refuse_leader(str(fault))
+        else:
+            self.roles.drops(connection.peer, str(fault))
 
     def failed(self, error: OSError) -> None:
         """Stop this server: its disk refuses a snapshot from the leader."""
@@ -333,18 +355,19 @@ class QuorumBus:
 
     async def _reach(self, leader: Address, number: int) -> None:
         """Try all addresses of a leader at once, and repeat that until one accepts or the attempts are used up."""
+        await self.roles.wait_to_call(leader)
         for _ in range(REFUSALS):
             places = self.masters.places_of(sid_of(leader))
             whom = self.masters.describe(sid_of(leader))
             try:
-                entrance, _ = await self._links.call(places)
+                entrance, place = await self._links.call(places)
+                self.roles.reached(f"{whom} at {written(place)}")
                 entrance.hand_over(Connection(self, leader, number))
             except Unreachable as error:
-                self._links.complaints.complain(self, f"quorum: cannot reach {whom} at {error}")
+                self.roles.complain(f"cannot reach {whom} at {error}")
             except EOFError:
-                self._links.complaints.complain(self, f"quorum: {whom} hangs up at once; see its log")
+                self.roles.hung_up()
             else:
-                self._links.complaints.settle(self, f"quorum: {whom} is reached")
                 return
             await asyncio.sleep(CALL_AGAIN)
         self.deliver(leader, Refused(number))

@@ -62,6 +62,7 @@ class ElectionPort:
         self._calling: dict[int, asyncio.Task[None]] = {}
         self._unanswered: dict[int, float] = {}  # since when a member takes calls, and has sent no vote
         self._told: dict[int, Sequence[Destination]] = {}  # addresses in a greeting, until they are called
+        self._elsewhere: dict[int, Destination] = {}  # where a member listens, if its line here says otherwise
         self._guests: dict[int, None] = {}  # the oldest first
         self._tasks: set[asyncio.Task[None]] = set()
         self._servers: list[Listener] = []
@@ -124,6 +125,10 @@ class ElectionPort:
             if sid not in self._lines:  # else it has called meanwhile
                 self._complain(sid, f"cannot reach server {sid} at {error}")
             return
+        self._elsewhere.pop(sid, None)
+        if sid in self._known.members and place not in self._listed(sid):
+            self._elsewhere[sid] = place
+            self._tell_of_wrong_line(sid)
         if sid > self._me.sid:
             line.close()  # it will call back
         else:
@@ -138,7 +143,7 @@ class ElectionPort:
         """
         own = tuple((place.host, place.election_port) for place in self._me.places)
         greeting = encode_greeting(Greeting(self._me.sid, own))
-        listed = [(place.host, place.election_port) for place in self._known.places(sid)]
+        listed = self._listed(sid)
         if not listed:
             return await self._links.call(self._told.pop(sid, ()), greeting)
         try:
@@ -151,6 +156,25 @@ class ElectionPort:
                 return await self._links.call(others, greeting)
             except Unreachable as second:
                 raise Unreachable(f"{first}; at {second}") from None
+
+    def _listed(self, sid: int) -> list[Destination]:
+        return [(place.host, place.election_port) for place in self._known.places(sid)]
+
+    def _tell_of_wrong_line(self, sid: int) -> None:
+        listed = " and ".join(map(written, self._listed(sid)))
+        self._complain(
+            sid,
+            f"server {sid} listens at {written(self._elsewhere[sid])}, but the line server.{sid} here says {listed}; "
+            "votes get through for now, but make the lines equal",
+        )
+
+    def _settle(self, sid: int) -> None:
+        """End the trouble with a server whose vote has come. That alone does not prove its line here right."""
+        if sid not in self._elsewhere:
+            news = "is reached again" if sid < self._me.sid else "has called, and its votes arrive"
+            self._links.complaints.settle((self, sid), f"election: server {sid} {news}")
+        elif self._links.complaints.has((self, sid)):
+            self._tell_of_wrong_line(sid)
 
     def _expect_vote(self, sid: int, place: Destination) -> None:
         """Tell of a server that takes call after call, and sends no vote. Only its own log can say why."""
@@ -181,6 +205,10 @@ class ElectionPort:
         if sid not in self._known.members:
             self._make_room(sid)
         if sid > self._me.sid:
+            self._elsewhere.pop(sid, None)
+            ports = {port for _, port in self._listed(sid)}  # only these: a host has many names
+            if ports and addresses and ports.isdisjoint(port for _, port in addresses):
+                self._elsewhere[sid] = addresses[0]
             self._use(sid, line)
             return
         line.close()
@@ -237,7 +265,7 @@ class ElectionPort:
                     return
                 self.heard[sid] = heard.notification
                 self._unanswered.pop(sid, None)
-                self._links.complaints.settle((self, sid), f"election: server {sid} is reached again")
+                self._settle(sid)
                 self._hear(address_of(sid), heard)
                 await asyncio.sleep(0)  # one vote in a turn, so that a flood of them does not stop the clients
         except PeerError as error:

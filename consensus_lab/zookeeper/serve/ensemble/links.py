@@ -14,6 +14,7 @@ from contextlib import suppress
 from functools import partial
 
 from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.ensemble.authentication import Check, Login, exchange
 from consensus_lab.zookeeper.serve.ensemble.calling import (
@@ -25,7 +26,6 @@ from consensus_lab.zookeeper.serve.ensemble.calling import (
 )
 from consensus_lab.zookeeper.serve.ensemble.identity import examine
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers, Listener
-from consensus_lab.zookeeper.serve.ensemble.network.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, plain_address
 from consensus_lab.zookeeper.serve.ensemble.protection import SASL, Protection

@@ -97,13 +97,15 @@ class Measures(EnsembleFacts):
     def _change(self, state: State, zab_state: ZabState) -> None:
         now, summaries = clock(), self._metrics.summaries
         took = now - self._since
+        is_repeated = self._state is not None and self._server.bus.roles.repeats_itself(self.process)
+        level = logging.DEBUG if is_repeated else logging.INFO
         if state is State.LOOKING:
             self._metrics.counters["looking_count"].add()
             self._down_since = self._down_since or now
         elif self._state is State.LOOKING:
             summaries["election_time"].add(took)
-            LOG.info("%s - LEADER ELECTION TOOK - %d MS", state.value.upper(), took)
-        LOG.info("Peer state changed: %s", self.peer_state)
+            LOG.log(level, "%s - LEADER ELECTION TOOK - %d MS", state.value.upper(), took)
+        LOG.log(level, "Peer state changed: %s", self.peer_state)
         if zab_state is ZabState.BROADCAST:
             if state is not State.LEADING:
                 summaries["observer_sync_time" if state is State.OBSERVING else "follower_sync_time"].add(took)

@@ -15,6 +15,7 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from math import ceil
 from pathlib import Path
 from typing import Any
@@ -54,6 +55,7 @@ from consensus_lab.zookeeper.serve.ensemble.links import Links
 from consensus_lab.zookeeper.serve.ensemble.listening import Listening
 from consensus_lab.zookeeper.serve.ensemble.live_history import FROM_DISK, LiveHistory, LiveReplica, discard
 from consensus_lab.zookeeper.serve.ensemble.measures import Measures
+from consensus_lab.zookeeper.serve.ensemble.network.search import listed
 from consensus_lab.zookeeper.serve.ensemble.own_addresses import OwnAddresses
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError, ServeError
@@ -153,12 +155,24 @@ class Member(Standalone):
         )
         self.host: QuorumHost = QuorumHost(bus.me, process, bus, self._files, self._report())
         addresses = OwnAddresses(self)
-        self.host.after_step = (self.facts.look, addresses.look)
+        self.host.after_step = (partial(bus.roles.look, process), self.facts.look, addresses.look)
         self._endings.push_async_callback(addresses.stop)
         self._loop = asyncio.get_running_loop()
         self._running = asyncio.create_task(self._run())
         self._endings.push_async_callback(self._end_membership)
-        LOG.info("ensemble: server %d of %d, epoch %d", ensemble.sid, len(ensemble.membership.members), current)
+        self._introduce_itself(current)
+
+    def _introduce_itself(self, epoch: int) -> None:
+        """Log what an operator compares between the members."""
+        ensemble = self.ensemble
+        ports = "; ".join(
+            f"{place.host}, quorum port {place.quorum_port}, election port {place.election_port}"
+            for place in ensemble.me.places
+        )
+        members, data = listed(sorted(ensemble.membership.members)), f"epoch {epoch}" if epoch >= 0 else "no data yet"
+        LOG.info("ensemble: this is server %d (%s), with %s. The members: %s", ensemble.sid, ports, data, members)
+        if ensemble.protection.sasl:
+            LOG.info("ensemble: SASL between members, %s", ensemble.protection.sasl_round)
 
     def _read_history(self, recovered: Recovered) -> LiveHistory:
         """Return the history that the files hold. Raises DamagedError."""
@@ -238,7 +252,9 @@ class Member(Standalone):
     def leading_server(self, database: Database, epoch: int) -> LeadingServer:
         """Return the server for the clients of a leader."""
         audit = audit_log() if self.settings.audit else None
-        changes = Reconfigurator(lambda: self.known.active, self._synced, self.known.latest, self.ensemble.may_be_one)
+        changes = Reconfigurator(
+            lambda: self.known.active, self._synced, self.known.latest, self.ensemble.may_be_one, self.bus.roles.refuses
+        )
         return LeadingServer(database, self.own_settings(), now(), epoch, self.service.admits, audit, changes)
 
     def _synced(self) -> set[Address]:

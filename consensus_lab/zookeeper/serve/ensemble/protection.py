@@ -32,6 +32,15 @@ class Protection:
     def accepts_tls(self) -> bool:
         return self.tls or self.both
 
+    @property
+    def sasl_round(self) -> str:
+        """Which of the three rounds of a change to SASL these settings belong to, if `sasl` is on."""
+        if self.demand_sasl:
+            return "round 3 of 3: this server checks passwords, offers its own, and refuses members without one"
+        if self.prove_sasl:
+            return "round 2 of 3: this server checks passwords and offers its own, but lets members in without one"
+        return "round 1 of 3: this server checks passwords, but offers none, and lets members in without one"
+
 
 UNPROTECTED = Protection()
 

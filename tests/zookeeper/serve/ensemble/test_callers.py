@@ -14,10 +14,10 @@ import pytest
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.notifications import GREETING
+from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble import bus, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.network import callers
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
-from consensus_lab.zookeeper.serve.ensemble.network.complaints import Complaints
 from consensus_lab.zookeeper.serve.local_ensemble import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, lead, playing, reach

@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.kernel.quorum import Hierarchical, Joint, Majority
 from consensus_lab.protocols.election.messages import UNTRUSTED, Notification, State, Vote, Zxid
-from consensus_lab.zookeeper.serve.ensemble.network.complaints import MOST_SENTENCES, Complaints
+from consensus_lab.zookeeper.serve.complaints import MOST_SENTENCES, Complaints
 from consensus_lab.zookeeper.serve.ensemble.network.search import needs, standing
 
 

@@ -15,8 +15,8 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 
 from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble.calling import reason_for
-from consensus_lab.zookeeper.serve.ensemble.network.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import plain_address
 from consensus_lab.zookeeper.serve.security.port_unification import listening_sockets
 

@@ -32,20 +32,30 @@ class Complaints:
         self._clock = clock
         self._troubles: dict[Hashable, Trouble] = {}
 
-    def complain(self, subject: Hashable, sentence: str) -> None:
-        """Log a warning, unless the same one was logged a short time ago."""
+    def complain(self, subject: Hashable, sentence: str, level: int = logging.WARNING) -> bool:
+        """Log a sentence, unless the same one was logged a short time ago. Return whether it was logged."""
         now = self._clock()
         trouble = self._troubles.setdefault(subject, Trouble(now))
         repeats = sentence in trouble.said
         if repeats and now - trouble.said[sentence] < REMIND_AFTER:
-            return
+            return False
         trouble.said = {said: at for said, at in trouble.said.items() if now - at < REMIND_AFTER}
         if len(trouble.said) < MOST_SENTENCES:
             trouble.said[sentence], trouble.is_muted = now, False
-            LOG.warning("%s%s", sentence, f" (again; this began {duration(now - trouble.since)} ago)" * repeats)
-        elif not trouble.is_muted:
+            LOG.log(level, "%s%s", sentence, f" (again; this began {duration(now - trouble.since)} ago)" * repeats)
+            return True
+        if not trouble.is_muted:
             trouble.is_muted = True
             LOG.warning("%s (more such warnings are left out for some minutes)", sentence)
+        return False
+
+    def has(self, subject: Hashable) -> bool:
+        """Return whether there is a trouble about this subject."""
+        return subject in self._troubles
+
+    def forget(self, subject: Hashable) -> None:
+        """End a trouble without a word."""
+        self._troubles.pop(subject, None)
 
     def settle(self, subject: Hashable, sentence: str) -> None:
         """Log that a trouble is over, if there was one."""
