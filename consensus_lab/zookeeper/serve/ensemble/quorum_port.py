@@ -40,6 +40,7 @@ from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDA
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.messages import Requests, StillComing
+from consensus_lab.zookeeper.quorum.notifications import refuse_greeting
 from consensus_lab.zookeeper.quorum.observer_master import OfObserver
 from consensus_lab.zookeeper.quorum.pacing import WriteSoFar
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
@@ -157,7 +158,7 @@ class Connection(asyncio.Protocol):
                 data = self._take(data)
         except PeerError as error:
             if self.introduction.done() or self.learns:
-                LOG.warning("quorum: closing the connection to %s: %s", self.peer, error)
+                self._bus.refuse(self, error)
             else:
                 self.introduction.set_exception(error)  # the port logs it, unless strangers have made it log too much
             self.hang_up()
@@ -172,6 +173,7 @@ class Connection(asyncio.Protocol):
         self._early += data
         self._waits = not self._of_observer and not self._bus.leads()  # if refused, it would start another election
         beginning = self._early[:MOST_EARLY]
+        refuse_greeting(beginning)
         if len(beginning) >= 16 and (length := int.from_bytes(beginning[12:16], signed=True)) > MOST_EARLY:
             raise PeerError(f"it announces a packet of {length} bytes; {MOST_EARLY} are allowed for the first one")
         if not self._waits and next(PacketReader(MOST_EARLY).feed(beginning), None) is not None:
