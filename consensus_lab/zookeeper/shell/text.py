@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.client import (
     ZnodeStat,
     ZookeeperError,
 )
+from consensus_lab.zookeeper.client.errors import NewConfigNoQuorumError
 from consensus_lab.zookeeper.core.acl_text import rights_text
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 
@@ -54,6 +55,11 @@ STATES = {
 
 def refusal(error: ZookeeperError) -> str:
     """Return the reason for a refused request, in one line."""
+    if isinstance(error, NewConfigNoQuorumError):
+        return (
+            "KeeperErrorCode = NewConfigNoQuorum: too few of the new voters follow the leader. "
+            "Start them, and wait until their srvr says follower"
+        )
     told = REFUSALS.get(type(error))
     name = type(error).__name__.removesuffix("Error")
     return f"{told}: {error.subject}" if told else f"KeeperErrorCode = {name} for {error.subject}"
