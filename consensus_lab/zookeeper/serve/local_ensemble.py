@@ -179,7 +179,7 @@ class LocalEnsemble:
     at_terminal: bool = False  # whether a person types, and not a script
     words: ClassVar[dict[str, str]] = WORDS
     preferred: ClassVar[Sequence[str]] = ()
-    """The words that get an abbreviation which fits other words, too. That is for old scripts; a person is asked."""
+    """The words that get an abbreviation which fits other words, too. In 0.2.0 it fitted only them."""
     settings: ClassVar[str] = SETTINGS
     kind: ClassVar[type[ServerProcess]] = ServerProcess
     foreign: ClassVar[tuple[str, str]] = "server*/data/journal", "with --log"
@@ -246,13 +246,11 @@ class LocalEnsemble:
             return True
         asked = words[0].lower()
         found = [word for word in self.words if word.startswith(asked)]
-        preferred = [word for word in found if word in self.preferred and not self.at_terminal]
+        preferred = [word for word in found if word in self.preferred]
         if len(preferred) == 1 and asked not in found:
             found = preferred
         if asked not in found and len(found) != 1:
             self.say(f"{words[0]!r} is not a command; use one of {', '.join(found or self.words)}")
-        elif self.at_terminal and found == ["quit"] and asked != "quit":
-            self.say("quit ends all servers, so type it in full")
         elif (word := asked if asked in found else found[0]) == "quit":
             return False
         elif word == "status":

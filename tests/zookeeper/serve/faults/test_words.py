@@ -124,11 +124,11 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
             pass
 
     with create_pipe_input() as keys, create_app_session(keys, DummyOutput()):
-        keys.send_text("res 2\rq\rstart 1\r\x04")
+        keys.send_text("sta\rp 1\rstart 1\r\x04")
         asyncio.run(obey_all(EnsemblePrompt(ensemble, tmp_path / "history")))
     assert said == [
-        "'res' is not a command; use\n  one of restart, resume",
-        "quit ends all servers, so type\n  it in full",
+        "'sta' is not a command; use\n  one of start, status",
+        "server 1 is down: nothing to\n  pause",
         "starting server 1",
     ]
-    assert (tmp_path / "history").read_text() == "res 2\nq\nstart 1\n"
+    assert (tmp_path / "history").read_text() == "sta\np 1\nstart 1\n"
