@@ -29,6 +29,7 @@ from consensus_lab.zookeeper.serve.ensemble import election_port, links
 from consensus_lab.zookeeper.serve.ensemble.authentication import Login, exchange
 from consensus_lab.zookeeper.serve.ensemble.network import search
 from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from tests.zookeeper.serve.ensemble import scripted
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, Ensemble, playing, reach
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
@@ -357,8 +358,8 @@ def test_a_learner_says_whom_it_cannot_follow(tmp_path: Path, caplog: pytest.Log
             sentence = f"quorum: cannot reach {whom} at {LOOPBACK}:{port}: Connection refused"
             await until(lambda: sentence in caplog.messages)
             ensemble.quorum[3] = port
-            await ensemble.learners(3)
-            await until(lambda: any(said.startswith("quorum:") and "is reached" in said for said in caplog.messages))
+            await scripted.lead(await (await ensemble.learners(3)).get(), 1)
+            await until(lambda: "quorum: this server is up to date with the " in caplog.text)
             assert caplog.messages.count(sentence) == 1
 
     asyncio.run(story())
