@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.apache import JARS
 from tests.zookeeper.serve.wire import four_letters

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest
 from tests.ensemble.clients import client, need

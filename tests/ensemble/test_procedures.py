@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.course.printed_examples import says
 from tests.ensemble.clients import client, need
 from tests.ensemble.rounds import tree_of

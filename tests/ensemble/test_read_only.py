@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.client import KeeperState as State
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.client.errors import NotReadOnlyCallError as CannotWrite
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.interop.server import server_process

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import LINES, ensemble
 from tests.patience import PATIENCE, until

@@ -23,7 +23,8 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.grading.servers.ensemble_clients import JOBS, PATIENCE, Work, session
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.serve.local_ensemble import HOST, ServerProcess
+from consensus_lab.zookeeper.serve.free_ports import HOST
+from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
 
 LOOK_EVERY = 0.1  # seconds
 LONELY = "/lonely"

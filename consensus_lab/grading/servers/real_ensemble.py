@@ -33,7 +33,8 @@ from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
-from consensus_lab.zookeeper.serve.local_ensemble import PORTS, LocalEnsemble
+from consensus_lab.zookeeper.serve.free_ports import PORTS, claim
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 
 E = TypeVar("E", bound=LocalEnsemble)
 
@@ -120,6 +121,8 @@ def what_went_wrong(arguments: Sequence[str]) -> str:
 def on_free_ports(make: Callable[[int], E]) -> E:
     """Prepare the ensemble that `make` returns for a first client port. Raises BadInput."""
     for port in PORTS[os.getpid() * SIZE % len(PORTS) :: SIZE]:
+        if not all(map(claim, range(port, port + SIZE))):
+            continue
         ensemble = make(port)
         with suppress(BadInput):  # another program has one of these ports
             ensemble.prepare()

@@ -14,7 +14,7 @@ from consensus_lab.zookeeper.serve.configuration.config import Config, read_conf
 from consensus_lab.zookeeper.serve.ensemble.member import Member
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.foreground import loop_factory
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.serve.standalone import Standalone
 
 T = TypeVar("T")

@@ -9,25 +9,21 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import random
 import selectors
 import signal
 import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar, Protocol
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.serve.free_ports import HOST, free_ports
 
-HOST = "127.0.0.1"
-PORTS = range(10_000, 32_000)
-"""Where free ports are looked for. The system gives higher ones to outgoing connections, which could take the port of a
-server that restarts."""
 LOOK_EVERY = 0.5  # seconds
 END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
 SETTINGS = (
@@ -327,20 +323,6 @@ def refuse_taken(port: int) -> None:
         except (OSError, OverflowError) as error:
             why = getattr(error, "strerror", None) or error
             raise BadInput(f"port {port} cannot be used: {why}; choose another one with --port") from None
-
-
-def free_ports(count: int, taken: Iterable[int]) -> list[int]:
-    """Find this many free ports on loopback, other than the `taken` ones."""
-    found: list[int] = []
-    with ExitStack() as held:
-        while len(found) < count:
-            port = random.choice(PORTS)
-            asked = held.enter_context(socket.socket())
-            with suppress(OSError):  # it is in use
-                asked.bind((HOST, port))
-                if port not in taken:
-                    found.append(port)
-    return found
 
 
 async def typed_lines() -> asyncio.StreamReader | None:

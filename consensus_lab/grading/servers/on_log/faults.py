@@ -21,7 +21,7 @@ from consensus_lab.grading.servers.aimed_faults import Failed
 from consensus_lab.grading.servers.on_log.clients import KAZOOS, LOCK, WRITES, YOURS, Clients, Turn, names_at
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.serve.local_ensemble import HOST
+from consensus_lab.zookeeper.serve.free_ports import HOST
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble, LogProcess
 
 LOOK_EVERY = 0.1  # seconds

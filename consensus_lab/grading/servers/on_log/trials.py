@@ -33,7 +33,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.zookeeper.recipes.locks import Lock
-from consensus_lab.zookeeper.serve.local_ensemble import HOST
+from consensus_lab.zookeeper.serve.free_ports import HOST
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble, LogProcess
 
 

@@ -25,7 +25,7 @@ from consensus_lab.zookeeper.quorum.notifications import (
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.serve.background import config_in
 from consensus_lab.zookeeper.serve.ensemble.member import Member
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateRequest
 from tests.patience import PATIENCE

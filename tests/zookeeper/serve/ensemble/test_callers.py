@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble import bus, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.network import callers
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_election_port import until, with_sasl

@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
 
 

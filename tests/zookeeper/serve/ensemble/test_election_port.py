@@ -28,7 +28,7 @@ from consensus_lab.zookeeper.quorum.notifications import (
 from consensus_lab.zookeeper.serve.ensemble import election_port, links
 from consensus_lab.zookeeper.serve.ensemble.authentication import Login, exchange
 from consensus_lab.zookeeper.serve.ensemble.network import search
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.zookeeper.serve.ensemble import scripted
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, Ensemble, playing, reach
 

@@ -6,7 +6,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from random import sample
 from threading import Timer
@@ -14,9 +14,8 @@ from threading import Timer
 import pytest
 from kazoo.client import KazooClient
 
-from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.zookeeper.serve.local_ensemble import refuse_taken
+from consensus_lab.zookeeper.serve.free_ports import claim
 from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.long
@@ -72,9 +71,7 @@ def ensemble(*options: str) -> Iterator[Typed]:
 def first_of_free_ports(count: int) -> int:
     """The first of several free ports in a row, below the range from which the system assigns ports."""
     for first in sample(range(20_000, 32_000, count), 1000):
-        with suppress(BadInput):
-            for port in range(first, first + count):
-                refuse_taken(port)
+        if all(map(claim, range(first, first + count))):
             return first
     raise AssertionError("there are no free ports")
 

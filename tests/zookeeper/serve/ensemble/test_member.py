@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving_together
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.errors import ServeError, StoreError
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.tls import new_context, with_servers
 from tests.ensemble.clients import client

@@ -16,7 +16,7 @@ from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to
 from consensus_lab.zookeeper.serve.ensemble.identity import examine
 from consensus_lab.zookeeper.serve.ensemble.network import resolver, search
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, is_address, plain_address
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, playing
 from tests.zookeeper.serve.ensemble.test_election_port import calls_at, until

@@ -11,7 +11,7 @@ from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.observer_master import ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.packets import encode_packet
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.zookeeper.serve.ensemble.scripted import Ensemble, HungUp, Line, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation
 

@@ -19,7 +19,7 @@ from consensus_lab.zookeeper.quorum.notifications import GREETING, Greeting, enc
 from consensus_lab.zookeeper.quorum.packets import encode_packet
 from consensus_lab.zookeeper.serve.background import serving
 from consensus_lab.zookeeper.serve.ensemble.network import search
-from consensus_lab.zookeeper.serve.local_ensemble import free_ports
+from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.shell.text import refusal
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import framed
