@@ -213,14 +213,26 @@ class DataTree:
     # -- snapshots -------------------------------------------------------------------------------------------------
 
     def restore(self, path: str, node: DataNode) -> None:
-        """Add a node from a snapshot. Its parent must exist (KeyError). Call `restored` after the last node."""
-        parent = self.nodes[path[: path.rindex("/")]] if path else None
-        self.nodes[path] = node
-        if parent is None:
+        """Add a node from a snapshot. Its parent must exist (KeyError). Call `restored` after the last node.
+
+        This runs a million times at a start, so it does the work of `_attach` itself, and digests the node at once.
+        """
+        if path:
+            parent = self.nodes[path[: path.rindex("/")]]
+            if parent.children is None:
+                parent.children = {}
+            parent.children[path] = None
+        else:
             self.nodes[ROOT] = node
             self.data_size += len(ROOT)
+        self.nodes[path] = node
         node.acl = self.acls.reuse(node.acl)
-        self._attach(parent, path, node)
+        self.data_size += len(path) + len(node.data or b"")
+        if self.digests:
+            node.digest = node_digest(path, node)
+            self._digest = (self._digest + node.digest) & LONG_MASK
+        if node.ephemeral_owner:
+            self._owned(node.ephemeral_owner)[path] = None
 
     def restored(self) -> None:
         """Finish reading a snapshot: delete unused ACLs, find the quotas, and recount their usage."""
@@ -254,12 +266,11 @@ class DataTree:
             raise KeeperError(Code.NONODE)
         return node
 
-    def _attach(self, parent: DataNode | None, path: str, node: DataNode) -> None:
-        """Add a node to its parent. The root has none."""
-        if parent is not None:
-            if parent.children is None:
-                parent.children = {}
-            parent.children[path] = None
+    def _attach(self, parent: DataNode, path: str, node: DataNode) -> None:
+        """Add a node to its parent."""
+        if parent.children is None:
+            parent.children = {}
+        parent.children[path] = None
         self.data_size += len(path) + (len(node.data) if node.data else 0)
         if self.digests:
             self._changed(path, node)

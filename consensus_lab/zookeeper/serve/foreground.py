@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.standalone import Standalone
+from consensus_lab.zookeeper.serve.storage.recovery import without_collector
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.quorum.peer import QuorumPeer
@@ -58,9 +59,10 @@ async def _serve(
     server = make()
     until(server.ended)
     try:
-        await server.start()
+        with without_collector():
+            await server.start()
+            gc.freeze()  # most of the loaded tree stays for ever: the collector need never scan it
         started(server)
-        gc.freeze()  # most of the loaded tree stays for ever: the collector need not scan it again
         await server.ended.wait()
     finally:
         await server.stop()
