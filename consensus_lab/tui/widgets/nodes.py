@@ -26,6 +26,8 @@ MOST_RECORDS = 4
 class Nodes(Pane):
     """A click on a node chooses it. A click on ▸ opens a part of its state."""
 
+    leaves_margin = True
+
     def __init__(self, id: str = "nodes") -> None:
         super().__init__(id, tr("nodes"))
 

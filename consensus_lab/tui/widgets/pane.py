@@ -30,6 +30,8 @@ Line = tuple[Text, object]
 class Pane(ScrollView, can_focus=True, inherit_bindings=False):
     """Shows the lines that `compose_lines` returns. It has no keys of its own, so those of the app work in it."""
 
+    leaves_margin = False  # whether its lines keep the last column free anyway
+
     class Picked(Message):
         """A click on a line that has a meaning."""
 
@@ -50,10 +52,16 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
         raise NotImplementedError
 
     def show(self, model: ViewModel, colours: Colours) -> None:
-        """Show this model as it is now."""
+        """Show this model as it is now.
+
+        Lines that do not all fit get a scrollbar, which takes a column. Textual shows that only some turns later, so
+        the number of lines decides their width, and not whether the scrollbar is there yet.
+        """
         self._shown = (model, colours)
         if self.display and self.size.width:
-            lines = self.compose_lines(model, colours, self.scrollable_content_region.width)
+            lines = self.compose_lines(model, colours, self.size.width)
+            if len(lines) > self.size.height and not self.leaves_margin:
+                lines = self.compose_lines(model, colours, self.size.width - 1)
             self._replace(lines, self.scrollable_content_region.width)
 
     def on_resize(self) -> None:

@@ -17,6 +17,8 @@ GROUP_COLOURS = {"timers": "timer", "disks": "disk", "client": "client", "repair
 class Queue(Pane):
     """▸ is the chosen step, which Enter takes; → is the one that comes next by itself."""
 
+    leaves_margin = True
+
     def __init__(self, id: str = "queue") -> None:
         super().__init__(id, tr("what may happen"))
 
