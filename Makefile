@@ -32,8 +32,8 @@ lab: $(VENV)/.installed
 # Many tests start processes that write no compiled modules, and start faster if they find them.
 PYTEST := $(BIN)/python -m compileall -q consensus_lab $(VENV)/lib/*/site-packages/hypothesis && \
           $(BIN)/python -m pytest -q --dist loadfile --no-loadscope-reorder --timeout=1200
-# Tests of real servers mostly wait for them, so the long tests get two workers more than there are cores.
-WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 2)')
+# Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
+WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
 
 test: $(VENV)/.installed-test
 	@$(PYTEST) -n auto -m "not long" $(ARGS)

@@ -46,6 +46,7 @@ def test_the_lowest_versions_work(tmp_path: Path):
     run_short_set(python, {}, "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
 
 
+@pytest.mark.soak
 def test_the_tested_versions_work_with_the_newest_python(tmp_path: Path):
     python = environment(tmp_path, "3.13", "--constraint", str(REPO / "constraints.txt"), *requirements(), TOOLS)
     run_short_set(python, {})

@@ -18,6 +18,7 @@ def test_every_dial_is_on_a_page():
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", dial_names())
+@pytest.mark.sample(every=3)
 def test_every_control_changes_the_picture_somewhere(name):
     controls = dial_of(name).controls
     shown = dict(zip(product(*(control.values for control in controls)), slides_of(name), strict=True))

@@ -49,6 +49,7 @@ def assert_works(servers: Ensemble) -> None:
 
 
 @pytest.mark.parametrize("kinds", ["aoo", "ooa"])
+@pytest.mark.sample("aoo")
 def test_servers_meet_by_tls(tmp_path: Path, kinds: str) -> None:
     need(kinds)
     with ensemble(tmp_path, kinds, tls(tmp_path / "stores")) as servers:
@@ -56,6 +57,7 @@ def test_servers_meet_by_tls(tmp_path: Path, kinds: str) -> None:
 
 
 @pytest.mark.parametrize("kinds", ["aoo", "ooa"])
+@pytest.mark.sample("ooa")
 def test_servers_meet_by_sasl(tmp_path: Path, kinds: str) -> None:
     need(kinds)
     settings = sasl(tmp_path)

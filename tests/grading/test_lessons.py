@@ -118,7 +118,7 @@ def invoke(*arguments: str) -> Invoked:
 # -- wrong answers -----------------------------------------------------------------------------------------------------
 
 
-COSTLY = ("04", "06", "12", "13", "14", "16")
+COSTLY = ("03", "04", "05", "06", "08", "11", "12", "13", "14", "16")
 """Of these lessons CI tries the wrong answers to the second exercise, and `make soak` tries all."""
 
 

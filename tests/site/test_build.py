@@ -217,6 +217,7 @@ def command(*arguments: str) -> subprocess.CompletedProcess[str]:
         ((sys.executable,), "is a file; name a folder"),
     ],
 )
+@pytest.mark.sample(every=3)
 def test_the_command_refuses_with_a_sentence_and_exit_code_2(arguments, sentence):
     done = command(*arguments)
     assert done.returncode == 2

@@ -129,6 +129,7 @@ CASTS = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", CASTS)
+@pytest.mark.sample(every=2)
 def test_a_run_in_phases_and_a_world_agree_after_every_choice(name: str, first_seed: int, amount) -> None:
     """The seeds take turns: one mix of a schedule after the other, and every kind that it may have."""
     cast = CASTS[name]()

@@ -42,7 +42,7 @@ def warm():
         yield started
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("design", solutions(COMMIT), ids=lambda design: design.module)
 def test_a_right_design_passes_every_required_stage(design: Answer, warm):
     report = graded(COMMIT, design, start=warm)

@@ -63,6 +63,7 @@ def refute(bug: Answer, warm, folder: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ALWAYS)
+@pytest.mark.sample(every=3)
 def test_aimed_faults_refute_what_random_ones_do_not(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)
 

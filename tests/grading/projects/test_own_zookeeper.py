@@ -55,6 +55,7 @@ def test_every_known_bug_has_a_cause_here() -> None:
 @pytest.mark.long
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("name", [*CAUSES, *(pytest.param(name, marks=pytest.mark.soak) for name in IN_THE_SOAK)])
+@pytest.mark.sample(every=2)
 def test_a_known_bug_is_refuted_by_its_stage_with_its_cause(name: str) -> None:
     (result,) = graded(PROJECT, BUGS[name], only=BUGS[name].stage).results
     assert result.status == "fail"
