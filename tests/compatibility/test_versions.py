@@ -1,5 +1,6 @@
 """Each supported Python runs a short set of tests: one with the lowest versions that pyproject.toml allows, others with
-the tested ones. The packages come from the usual index, into environments that are thrown away.
+the tested ones. The packages come from the usual index, into environments that are thrown away. Only `make soak` runs
+the newest Python.
 """
 
 import re
