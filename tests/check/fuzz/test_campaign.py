@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from consensus_lab.check.fuzz import MENU, Campaign, menu_of
+from consensus_lab.check.fuzz import MENU, Campaign, cached_nodes, menu_of
 from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.check.fuzz.nodes import NodeState
 from consensus_lab.check.incremental.observed import Observation
@@ -18,6 +18,7 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Prepare
 from consensus_lab.scenarios.catalogue import protocol, protocols
 from consensus_lab.sim.coverage import watching
+from tests.alone import in_a_new_process
 
 PLAY_ONE = """
 from consensus_lab.check.fuzz import Campaign, menu_of
@@ -122,21 +123,20 @@ def test_the_coverage_of_a_campaign_is_counted_for_every_protocol(name: str) -> 
 
 
 @pytest.mark.long
-def test_discarded_caches_are_freed_without_the_garbage_collector(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_discarded_caches_are_freed_without_the_garbage_collector() -> None:
+    in_a_new_process(count_what_a_discarded_cache_leaves)
+
+
+def count_what_a_discarded_cache_leaves() -> None:
     cast = paxos.cast()
-    gc.collect()
-    of_others = remembered()
     campaign = Campaign(cast, menu_of(cast))
     campaign.run(range(1, 20))
     gc.collect()
-    before = remembered() - of_others
-    monkeypatch.setattr("consensus_lab.check.fuzz.cached_nodes.MOST_STEPS", 0)
+    before = remembered()
+    cached_nodes.MOST_STEPS = 0
     gc.disable()
-    try:
-        campaign.run([1])
-        assert remembered() - of_others < before / 2
-    finally:
-        gc.enable()
+    campaign.run([1])
+    assert remembered() < before / 2, f"{remembered()} of {before} objects are left"
 
 
 def remembered() -> int:

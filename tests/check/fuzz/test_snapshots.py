@@ -9,6 +9,7 @@ from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.incremental.snapshots import Snapshot, Values
 from consensus_lab.protocols import zab
+from tests.alone import in_a_new_process
 
 
 def some_values() -> Values:
@@ -47,13 +48,15 @@ def test_a_change_inside_is_seen_also_if_the_value_was_equal_to_one_that_cannot_
 @pytest.mark.long
 def test_runs_of_zab_leave_no_circles_for_the_garbage_collector() -> None:
     """A summary that raises for a server that is down would keep the whole run alive, in its traceback."""
+    in_a_new_process(count_the_garbage_of_zab)
+
+
+def count_the_garbage_of_zab() -> None:
     cast = zab.cast()
     campaign = Campaign(cast, menu_of(cast))
     assert campaign.run(range(1, 60)) is None
     gc.collect()
     gc.disable()
-    try:
-        assert campaign.run(range(40, 60)) is None
-        assert gc.collect() < 100
-    finally:
-        gc.enable()
+    assert campaign.run(range(40, 60)) is None
+    garbage = gc.collect()
+    assert garbage < 100, f"{garbage} objects in circles"
