@@ -11,8 +11,8 @@ which `async with` returns (fencing).
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import ClassVar, NoReturn
+from collections.abc import Coroutine, Iterable
+from typing import Any, ClassVar, NoReturn
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
@@ -36,6 +36,20 @@ class PlaceDeleted(NoNodeError):
 
 class LockTimeout(TimeoutError):
     """The lock was not free in time."""
+
+
+async def in_time(
+    zk: ZooKeeper, attempt: Coroutine[Any, Any, bool], blocking: bool, seconds: float | None, refusal: str
+) -> bool:
+    """Whether an attempt to acquire succeeds. If it does not, a blocking one raises LockTimeout with the `refusal`."""
+    try:
+        if await within(zk, seconds, attempt):
+            return True
+    except TimeoutError:
+        pass
+    if blocking:
+        raise LockTimeout(f"{refusal} within {seconds} seconds")
+    return False
 
 
 class Lock(Recipe, AsyncOnly):
@@ -134,14 +148,8 @@ class Lock(Recipe, AsyncOnly):
             if not blocking:
                 return False
             raise RuntimeError(IN_USE.format(kind="Lock"))
-        try:
-            if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
-                return True
-        except TimeoutError:
-            pass
-        if blocking:
-            raise LockTimeout(f"the lock {self.path} was not free within {timeout} seconds")
-        return False
+        attempt = self._acquire(waits=blocking and timeout != 0)
+        return await in_time(self.zk, attempt, blocking, timeout, f"the lock {self.path} was not free")
 
     async def _acquire(self, *, waits: bool) -> bool:
         self.in_use, self.mine, self._behind = True, "", 0

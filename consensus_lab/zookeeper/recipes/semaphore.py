@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly, shown
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, texts_of, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
-from consensus_lab.zookeeper.recipes.locks import IN_USE, Lock, LockTimeout
+from consensus_lab.zookeeper.recipes.locks import IN_USE, Lock, in_time
 
 
 class Semaphore(Recipe, AsyncOnly):
@@ -66,14 +66,8 @@ class Semaphore(Recipe, AsyncOnly):
         """
         if self.in_use:
             raise RuntimeError(IN_USE.format(kind="Semaphore"))
-        try:
-            if await within(self.zk, timeout, self._acquire(waits=blocking and timeout != 0)):
-                return True
-        except TimeoutError:
-            pass
-        if blocking:
-            raise LockTimeout(f"no lease of {self.path} was free within {timeout} seconds")
-        return False
+        attempt = self._acquire(waits=blocking and timeout != 0)
+        return await in_time(self.zk, attempt, blocking, timeout, f"no lease of {self.path} was free")
 
     async def _acquire(self, *, waits: bool) -> bool:
         self.in_use, self.mine = True, self.zk.new_name()
