@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
 from kazoo.client import KazooClient
@@ -86,11 +86,15 @@ class Client(KazooClient):
         assert self.heard[: len(states)] == [*states]
 
 
-@contextmanager
-def client(control: Control, *servers: int) -> Iterator[Client]:
+def client(control: Control, *servers: int) -> AbstractContextManager[Client]:
     """A client of these servers, or of all."""
     hosts = [f"127.0.0.1:{state.port}" for sid, state in control.states().items() if sid in servers or not servers]
-    zk = Client(",".join(hosts), timeout=TIMEOUT, connection_retry=AT_ONCE)
+    return started(hosts, TIMEOUT)
+
+
+@contextmanager
+def started(hosts: list[str], timeout: float) -> Iterator[Client]:
+    zk = Client(",".join(hosts), timeout=timeout, connection_retry=AT_ONCE)
     try:
         zk.start(PATIENCE)
         zk.listen()

@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 import socket
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from pathlib import Path
 
 import pytest
@@ -22,7 +21,7 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest
 from tests.course.printed_examples import both
 from tests.patience import PATIENCE, until
 from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble, first_of_free_ports
-from tests.zookeeper.serve.faults.controlled import AT_ONCE, Client
+from tests.zookeeper.serve.faults.controlled import Client, started
 
 ALL_SERVE = r"^(server \d: (leader|follower)(; |$)){3}$"
 BACK, ANEW = ("SUSPENDED", "CONNECTED"), ("SUSPENDED", "LOST", "CONNECTED")
@@ -50,17 +49,9 @@ class Person:
         self.typed.type(line)
         return self.typed.until(pattern)
 
-    @contextmanager
-    def client(self, *servers: int) -> Iterator[Client]:
+    def client(self, *servers: int) -> AbstractContextManager[Client]:
         """It gets the longest session, 40 s."""
-        zk = Client([self.hosts[sid - 1] for sid in servers], timeout=PATIENCE, connection_retry=AT_ONCE)
-        try:
-            zk.start(PATIENCE)
-            zk.listen()
-            yield zk
-        finally:
-            zk.stop()
-            zk.close()
+        return started([self.hosts[sid - 1] for sid in servers], PATIENCE)
 
 
 def faults_of_clients(person: Person) -> None:
