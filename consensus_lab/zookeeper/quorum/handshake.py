@@ -14,12 +14,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from math import inf
 from typing import Any
 
 from consensus_lab.kernel import Address, Context
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
-from consensus_lab.protocols.zab.messages import Notification, State, ZabState, address_of
+from consensus_lab.protocols.zab.messages import ZERO, Notification, State, ZabState, Zxid, address_of
 from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
 from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.messages import Requests
@@ -38,12 +39,47 @@ STEP_OF: dict[type, int] = {m.LEADERINFO: 0, m.DIFF: 1, m.TRUNC: 1, m.SNAP: 1, m
 """The leader's packets of the handshake, each with the number of those that come before it."""
 
 
+@dataclass
 class TimedHandler(LearnerHandler):
-    """A handler that gives its learner the whole of syncLimit for an ACK."""
+    """A handler that gives its learner the whole of syncLimit for an ACK, and more while it catches up.
+
+    The writes that were made while a follower fetched the tree wait in the leader's queue, and each new proposal waits
+    behind them. Apache's leader starts the clock only when a proposal leaves that queue; a process cannot see that. If
+    the wait counted, the follower would be dropped, fetch the tree again, and be just as far behind. So it stays while
+    it logs something in each syncLimit, and gains on the writes.
+
+    That is measured in rounds. A round ends with the ACK of the last proposal that was made before it began, and must
+    not take longer than the round before. So a follower that is slower than the writes is still dropped: its clients
+    would read ever older data.
+    """
+
+    lag: float = inf  # ticks that the last round has taken; no limit for the first
+    round_began: int = 0
+    logged: Zxid = ZERO  # the latest proposal that it has acknowledged
+    logged_at: int = 0  # the tick of that
+
+    def note_ack(self, zxid: Zxid, tick: int) -> None:
+        """Note progress. This comes before `acked`."""
+        if zxid.counter and zxid > self.logged:
+            self.logged, self.logged_at = zxid, tick
+
+    def acked(self, zxid: Zxid) -> None:
+        if self.unacked and self.unacked[0] == zxid:
+            self.lag = self.age_of_round(self.logged_at) if self.unacked_next else 0
+            self.round_began = self.logged_at
+        super().acked(zxid)
+
+    def age_of_round(self, tick: int) -> int:
+        """Return the ticks since this round has begun."""
+        return tick - max(self.round_began, self.unacked[1]) if self.unacked else 0
+
+    def loses_ground(self, tick: int, sync_limit: int) -> bool:
+        """Whether a proposal has waited for longer than syncLimit, and this round is longer than the last."""
+        return super().is_overdue(tick, sync_limit + 1) and self.age_of_round(tick) > self.lag
 
     def is_overdue(self, tick: int, sync_limit: int) -> bool:
         """Do not count the tick in which the proposal was sent: it may have been almost over."""
-        return super().is_overdue(tick, sync_limit + 1)
+        return super().is_overdue(tick, sync_limit + 1) and tick - self.logged_at > sync_limit
 
 
 @dataclass
@@ -64,6 +100,8 @@ class HandshakePeer(ReconfigBatchPeer):
                 self.after_rule(ctx)
                 return True
             self.handshake_step += kind in STEP_OF
+            if kind in (m.ACK, Acks) and isinstance(handler := self.handlers.get(ctx.sender), TimedHandler):
+                handler.note_ack(message.last if kind is Acks else message.zxid, self.tick)
         return super().receive(message, ctx)
 
     # -- a leader ------------------------------------------------------------------------------------------------------
@@ -88,6 +126,9 @@ class HandshakePeer(ReconfigBatchPeer):
         for learner, handler in sorted(self.handlers.items()):
             if handler.stage is not Stage.SYNCING and handler.deadline < self.tick:
                 self.drop(learner, f"{learner} is silent", ctx)
+            elif isinstance(handler, TimedHandler) and handler.loses_ground(self.tick, self.settings.sync_limit):
+                behind = "is more than syncLimit behind the writes, and is not catching up"
+                self.drop(learner, f"{learner} {behind}; its disk or its network is too slow for this load", ctx)
         super().look_around(tick, ctx)
 
     def sound_alarm(self, reason: str, ctx: Context) -> None:

@@ -118,6 +118,9 @@ class ObserverMaster:
         if last > peer.history.last_processed and last.epoch == peer.current_epoch and last.counter:
             self.drop(observer, f"{observer} is ahead of this follower", ctx)
             return
+        if refusal := peer.snapshot_limit.refusal(peer, self.observers, observer, last):
+            self.drop(observer, refusal, ctx)
+            return
         peer.queue(observer, [*peer.choose_sync(last).queue, NEWLEADER(Zxid(peer.current_epoch, 0))], ctx)
         handler.stage = Stage.SYNCING
 

@@ -32,6 +32,7 @@ from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
+from consensus_lab.zookeeper.quorum.snapshot_limit import SnapshotLimit
 
 
 class GivenUp(NamedTuple):
@@ -51,6 +52,7 @@ class QuorumPeer(LostDataPeer):
     history: ServerHistory = field(kw_only=True)
     takes_observers: bool = field(default=False, kw_only=True)  # whether observers may follow this server
     observer_master: ObserverMaster = field(default_factory=ObserverMaster, init=False)
+    snapshot_limit: SnapshotLimit = field(default_factory=SnapshotLimit, kw_only=True)
     read_only_after: float = field(default=0, kw_only=True)  # seconds without a leader until clients may read; 0: never
     is_searching: bool = field(default=False, init=False)  # whether this server looks for a leader
     given_up: GivenUp | None = field(default=None, init=False, repr=False, compare=False)  # its last role
@@ -111,6 +113,22 @@ class QuorumPeer(LostDataPeer):
         self.last_committed = last
 
     # -- a leader ------------------------------------------------------------------------------------------------------
+
+    def synchronise(self, learner: Address, ctx: Context) -> None:
+        """Send an observer away if it needs the tree, and too many others are being sent it."""
+        summary = self.handlers[learner].summary
+        assert summary is not None
+        if refusal := self.snapshot_limit.refusal(self, self.handlers, learner, summary.zxid):
+            self.drop(learner, refusal, ctx)
+        else:
+            super().synchronise(learner, ctx)
+
+    def queue(self, learner: Address, packets: Iterable[Any], ctx: Context) -> None:
+        """Also note who is sent the tree."""
+        packets = list(packets)
+        if packets:
+            self.snapshot_limit.note(learner, packets[0])
+        super().queue(learner, packets, ctx)
 
     @upon(DiskStalled, when=State.LEADING)
     def leave_to_others(self, stalled: DiskStalled, ctx: Context) -> None:

@@ -125,6 +125,7 @@ class Settings:
     require_sasl: bool = setting("zookeeper.sessionRequireClientSASLAuth", FLAG, False)
     allow_sasl_failed: bool = setting("zookeeper.allowSaslFailedClients", FLAG, False)
     leader_serves: bool = setting("zookeeper.leaderServes", YES_NO, True)
+    concurrent_snapshots: int = setting("zookeeper.leader.maxConcurrentSnapSyncs", number(1), 10)
     election_bind_retry: int = setting("zookeeper.electionPortBindRetry", COUNT, 3)
     read_only_mode: bool = setting("readonlymode.enabled", FLAG, False)
     reconfig_enabled: bool = setting("reconfigEnabled", FLAG, False)

@@ -75,7 +75,7 @@ class QuorumBus:
         *,
         observer_port: int = 0,
         follows: Callable[[], bool] = lambda: False,
-        synchronised: Callable[[type], None] = lambda kind: None,
+        synchronised: Callable[[Address, Any], None] = lambda learner, first: None,
         history: Readable | None = None,
         patience: float = 0.0,
     ) -> None:
@@ -84,7 +84,7 @@ class QuorumBus:
         self.longest = longest  # the maximum size of a packet's data, in bytes
         self.leads = leads
         self.follows = follows  # returns whether observers may follow this server now
-        self._synchronised = synchronised  # called with the type of each message that begins a synchronisation
+        self._synchronised = synchronised  # called with a learner, and the message that begins its synchronisation
         self.masters = Masters(known, sid, observer_port)
         self.history = history  # the log files are read for learners; None: the process reads them itself
         self.patience = max(PATIENCE, patience)  # Apache's learner reads nothing while it writes a snapshot
@@ -217,7 +217,7 @@ class QuorumBus:
         if type(message) in SYNCS:
             assert connection.peer is not None
             assert connection.transport is not None
-            self._synchronised(type(message))
+            self._synchronised(connection.peer, message)
             caller = connection.transport.get_extra_info("peername")
             self.roles.joins(connection.peer, caller[0] if caller else "an unknown address", type(message))
         elif type(message) is UPTODATE and connection.peer is not None:

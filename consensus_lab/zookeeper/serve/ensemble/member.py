@@ -37,6 +37,7 @@ from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
+from consensus_lab.zookeeper.quorum.snapshot_limit import SnapshotLimit
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
@@ -57,6 +58,7 @@ from consensus_lab.zookeeper.serve.ensemble.live_history import FROM_DISK, LiveH
 from consensus_lab.zookeeper.serve.ensemble.measures import Measures
 from consensus_lab.zookeeper.serve.ensemble.network.search import listed
 from consensus_lab.zookeeper.serve.ensemble.own_addresses import OwnAddresses
+from consensus_lab.zookeeper.serve.ensemble.progress import Progress
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError, ServeError
 from consensus_lab.zookeeper.serve.monitoring.observation import WAITS
@@ -134,11 +136,13 @@ class Member(Standalone):
             accepted_epoch=accepted,
             read_only_after=max(self.settings.tick_time / 1000, 2) if self.settings.read_only_mode else 0,
             takes_observers=ensemble.observer_port > 0,
+            snapshot_limit=SnapshotLimit(self.settings.concurrent_snapshots),
         )
         if self.settings.reconfig_enabled:
             process.use(ensemble.membership, ensemble.proposed)
             self.known.process = process
         self.facts.begin(process)
+        self.progress = Progress(process)
         self.bus = bus = QuorumBus(
             ensemble.sid,
             self.known,
@@ -149,13 +153,14 @@ class Member(Standalone):
             Links(self.config, ensemble.protection),
             observer_port=ensemble.observer_port,
             follows=lambda: process.state is State.FOLLOWING and process.history.serving,
-            synchronised=self.facts.synchronised,
+            synchronised=self._synchronises,
             history=history,
             patience=ensemble.init_limit * self.settings.tick_time / 1000,
         )
         self.host: QuorumHost = QuorumHost(bus.me, process, bus, self._files, self._report())
         addresses = OwnAddresses(self)
-        self.host.after_step = (partial(bus.roles.look, process), self.facts.look, addresses.look)
+        self.host.after_step = (partial(bus.roles.look, process), self.facts.look, addresses.look, self.progress.look)
+        self._endings.callback(self.progress.stop)
         self._endings.push_async_callback(addresses.stop)
         self._loop = asyncio.get_running_loop()
         self._running = asyncio.create_task(self._run())
@@ -236,7 +241,13 @@ class Member(Standalone):
     def _make_room(self) -> Received:
         assert isinstance(self.process.history, LiveHistory)
         self.process.history.make_room()
-        return Received(self.folder, self._new_tree(), self.bus.longest)
+        received = Received(self.folder, self._new_tree(), self.bus.longest)
+        self.progress.incoming = received.transfer
+        return received
+
+    def _synchronises(self, learner: Address, first: Any) -> None:
+        self.facts.synchronised(type(first))
+        self.progress.sends(learner, first)
 
     # -- roles ---------------------------------------------------------------------------------------------------------
 

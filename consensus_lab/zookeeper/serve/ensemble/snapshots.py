@@ -11,6 +11,7 @@ import asyncio
 import os
 import signal
 from collections.abc import AsyncGenerator, Iterator
+from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
 from typing import IO
@@ -54,10 +55,19 @@ def forget(file: IO[bytes], path: Path) -> None:
     path.unlink(missing_ok=True)
 
 
+@dataclass
+class Transfer:
+    """How much of a tree was sent, or received."""
+
+    size: int = 0  # bytes
+    is_whole: bool = False
+
+
 class Received:
     """A tree that a leader sends. It is built in memory, and written to a file that is not durable yet."""
 
     def __init__(self, folder: DataDir, tree: DataTree, longest: int) -> None:
+        self.transfer = Transfer()
         self._stream = SnapshotStream(tree, longest)
         self._path = temporary(folder)
         self._file: IO[bytes] | None = self._path.open("w+b")
@@ -76,7 +86,9 @@ class Received:
         assert self._file is not None
         self._file.write(data)
         rest = self._stream.feed(data)
+        self.transfer.size += len(data) - len(rest or b"")
         if rest is not None:
+            self.transfer.is_whole = True
             self._file.flush()
             self._file.truncate(self._file.tell() - len(rest) - len(SIGNATURE))
         return rest
@@ -101,6 +113,7 @@ class Sent:
     """A tree to send to a learner, as it was when this object was made."""
 
     def __init__(self, database: Database, folder: DataDir) -> None:
+        self.transfer = Transfer()
         self._small = b""
         self._path: Path | None = None
         if len(database.tree.nodes) <= SMALL and database.tree.data_size <= SMALL_BYTES:
@@ -126,12 +139,12 @@ class Sent:
         few threads.
         """
         if self._path is None:
+            self.transfer.size, self.transfer.is_whole = len(self._small), True
             yield self._small
             return
         if self._failure is not None:
             raise self._failure
-        loop = asyncio.get_running_loop()
-        ended = status = 0
+        loop, ended, status = asyncio.get_running_loop(), 0, 0
         try:
             with self._path.open("rb") as file:
                 while True:
@@ -140,12 +153,14 @@ class Sent:
                     piece = await loop.run_in_executor(None, file.read, PIECE)
                     if piece:
                         yield piece
+                        self.transfer.size += len(piece)
                     elif ended:
                         break
                     else:
                         await asyncio.sleep(SOON)
             if status:
                 raise OSError(f"the child that wrote {self._path} ended with {os.waitstatus_to_exitcode(status)}")
+            self.transfer.is_whole = True
         finally:
             self._unsent.detach()
             if ended:
