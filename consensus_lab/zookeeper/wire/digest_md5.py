@@ -12,7 +12,9 @@ from hmac import compare_digest
 
 REALM = "zk-sasl-md5"
 """The realm of all ZooKeeper servers, whatever their host names are."""
-DIRECTIVE = re.compile(r'\s*([A-Za-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^,\s"]*))\s*(?:,|$)')
+DIRECTIVE = re.compile(r'\s*([A-Za-z-]+)\s*=\s*+(?:"((?:[^"\\]|\\.)*)"|([^,\s"]*))\s*(?:,|$)')
+"""One ``name=value``. ``*+`` gives no spaces back: otherwise the time grows with the square of their number."""
+LONGEST_TOKEN = 4096  # bytes
 
 
 class SaslError(ValueError):
@@ -21,6 +23,8 @@ class SaslError(ValueError):
 
 def directives(token: bytes) -> dict[str, str]:
     """Parse the ``name=value`` pairs of a response. Raises SaslError."""
+    if len(token) > LONGEST_TOKEN:
+        raise SaslError(f"the response has {len(token)} bytes; {LONGEST_TOKEN} are allowed")
     try:
         text = token.decode("utf-8")
     except UnicodeDecodeError as error:

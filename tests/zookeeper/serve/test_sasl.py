@@ -9,6 +9,7 @@ import pytest
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
 from consensus_lab.zookeeper.serve.security.jaas import MODULE, parse_sections, read_users, users_in
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, SaslError, directives, response
+from consensus_lab.zookeeper.wire.digest_md5 import DIRECTIVE
 
 JAAS = """
 // users of this server
@@ -71,6 +72,18 @@ def test_an_invalid_answer_is_refused(token: bytes) -> None:
     server.evaluate(b"")
     with pytest.raises(SaslError):
         server.evaluate(token)
+
+
+def test_a_response_may_have_4096_bytes() -> None:
+    """Anybody may send one, and a part of it comes into the log."""
+    assert len(directives(b"username=".ljust(4096, b"a"))["username"]) == 4087
+    with pytest.raises(SaslError, match="has 4097 bytes; 4096 are allowed"):
+        directives(b"username=".ljust(4097, b"a"))
+
+
+def test_spaces_in_a_response_are_read_once() -> None:
+    """To try each way of sharing these between the two sides of an empty value would take hours."""
+    assert DIRECTIVE.match("a=" + " " * 1_000_000 + '"') is None
 
 
 def test_a_proof_that_is_not_ascii_is_refused() -> None:
