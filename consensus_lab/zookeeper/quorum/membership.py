@@ -21,8 +21,9 @@ from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum
 from consensus_lab.protocols.election.messages import Zxid, address_of
 from consensus_lab.zookeeper.quorum.notifications import long_of
 
-PLACE = re.compile(r"(\[[^\[\]]+\]|[^\[\]:;|]*):\+?(\d+):\+?(\d+)(?::\s*(\w*)\s*)?")
-CLIENT = re.compile(r"(?:(\[[^\[\]]+\]|[^\[\]:;|]*):)?(\d+)")
+PLACE = re.compile(r"(\[[^\[\]]+\]|[^\[\]:;|]*):\+?(\d{1,20}):\+?(\d{1,20})(?::\s*+(\w*)\s*)?")
+"""Such a text also comes with votes. So a port has few digits, and ``*+`` reads a long row of spaces only once."""
+CLIENT = re.compile(r"(?:(\[[^\[\]]+\]|[^\[\]:;|]*):)?(\d{1,20})")
 HOW = "write HOST:PORT:PORT[:participant|observer][;[HOST:]PORT], as in server.1=10.0.0.1:2888:3888;2181"
 LARGEST_PORT = 65535
 LARGEST_VERSION = 0x7FFFFFFFFFFFFFFF

@@ -45,6 +45,10 @@ def test_a_member_is_told_as_apache_tells_it(told: str, text: str) -> None:
         "a:1:1",
         "a:1:2;2181;2281",
         "a:1:2:observer|b:1:2:participant",
+        pytest.param(f"a:{'1' * 5000}:2", id="a quorum port too long for int"),
+        pytest.param(f"a:1:{'2' * 5000}", id="an election port too long for int"),
+        pytest.param(f"a:1:2;{'3' * 5000}", id="a client port too long for int"),
+        pytest.param(f"a:1:2:{' ' * 500_000}!", id="spaces that must be read once"),
     ],
 )
 def test_a_wrong_line_is_refused(wrong: str) -> None:
