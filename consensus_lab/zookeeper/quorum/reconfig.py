@@ -51,7 +51,8 @@ class Reconfigurator:
             raise KeeperError(Code.BADVERSION)
         try:
             wished = whole(asked.new_members) if asked.new_members is not None else changed(self.latest, asked)
-        except BadInput as error:
+            read_text(str(wished))  # every member must be able to read it from its log
+        except ValueError as error:  # BadInput, or a number with more digits than int accepts
             raise KeeperError(Code.BADARGUMENTS) from error
         if len(wished.voters) < (1 if self.may_be_one else 2):
             raise KeeperError(Code.BADARGUMENTS)

@@ -66,6 +66,9 @@ def test_one_server_is_enough_where_none_may_stand_alone() -> None:
         ({"joining": "server.4=10.0.0.4"}, Code.BADARGUMENTS),
         ({"joining": "server.x=10.0.0.4:1:2;3"}, Code.BADARGUMENTS),
         ({"joining": "server.4=10.0.0.3:2888:3889;2181"}, Code.BADARGUMENTS),  # an address of server 3
+        ({"leaving": "1" * 5000}, Code.BADARGUMENTS),  # too long for int
+        ({"joining": f"server.{1 << 63}=10.0.0.4:1:2:observer;3"}, Code.BADARGUMENTS),  # no member could read it back
+        ({"joining": "server.4=a\nb:1:2;3"}, Code.BADARGUMENTS),  # nor this
         ({"members": "clientPort=2181"}, Code.BADARGUMENTS),
         ({"members": ""}, Code.BADARGUMENTS),
         ({"joining": FOUR, "active": membership(("group.1", "1:2:3"))}, Code.BADARGUMENTS),
