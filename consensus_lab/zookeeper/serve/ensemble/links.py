@@ -35,7 +35,7 @@ from consensus_lab.zookeeper.serve.security.port_unification import HANDSHAKE, p
 from consensus_lab.zookeeper.serve.security.tls import NewestContext, accepting_context, new_context, with_servers
 
 PROVE_WITHIN = 10.0  # seconds for the certificate and the passwords
-OFFER_WITHIN = 2.0  # seconds in which a caller on the election port begins a proof that is not demanded
+OFFER_WITHIN = 1.0  # seconds in which a caller on the election port begins a proof that is not demanded
 
 
 class Links:
@@ -97,6 +97,9 @@ class Links:
         If no password is demanded, only the next bytes show whether the caller offers one. On the election port there
         may be none: a server with a lower number hangs up after its greeting, and one that calls back may have no vote
         to send. Both are let in, or the first round of a change to SASL would leave members out.
+
+        The wait must end well before this server calls again (`search.CALL_EVERY`). That call makes the other server
+        hang up and call back, so the wait would begin anew each time, and no vote would get through.
         """
         protection = self._protection
         if not protection.sasl:

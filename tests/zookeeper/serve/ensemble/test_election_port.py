@@ -200,6 +200,14 @@ def test_a_silent_caller_gets_the_vote_where_no_password_is_demanded(
     asyncio.run(story())
 
 
+def test_a_silent_caller_gets_the_vote_before_it_is_called_again() -> None:
+    """Each call makes a server with a larger number hang up and call back, and the wait for a password begins anew.
+
+    The other half of the time is for the network, and for TLS.
+    """
+    assert links.OFFER_WITHIN <= search.CALL_EVERY / 2
+
+
 # -- strangers ---------------------------------------------------------------------------------------------------------
 
 
