@@ -1,8 +1,14 @@
 """A connection between servers that is not authenticated yet."""
 
 import asyncio
+import socket
+import ssl
+from pathlib import Path
+
+import pytest
 
 from consensus_lab.zookeeper.serve.ensemble.network.entrance import MOST_UNREAD, Entrance
+from tests.zookeeper.serve.authority import Authority
 
 
 class Wire(asyncio.Transport):
@@ -52,5 +58,27 @@ def test_the_next_protocol_reads_on():
         entrance.hand_over(port, b"rest")
         assert wire.reads
         assert len(port.received) == MOST_UNREAD + 5
+
+    asyncio.run(meet())
+
+
+def test_a_connection_that_is_ending_is_not_handed_over(tmp_path: Path) -> None:
+    """TLS has chosen already which protocol it will tell of the end. The next one would wait for it for ever."""
+    accepting, calling = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    accepting.load_cert_chain(Authority(tmp_path).issue("member"))
+    calling.check_hostname, calling.verify_mode = False, ssl.CERT_NONE
+
+    async def meet() -> None:
+        loop, (ours, theirs) = asyncio.get_running_loop(), socket.socketpair()
+        (_, entrance), (other, _) = await asyncio.gather(
+            loop.connect_accepted_socket(Entrance, ours, ssl=accepting),
+            loop.create_connection(asyncio.Protocol, sock=theirs, ssl=calling, server_hostname="member"),
+        )
+        other.abort()
+        while entrance.is_open:  # noqa: ASYNC110 - only this turn of the event loop shows it
+            await asyncio.sleep(0)
+        with pytest.raises(EOFError):
+            entrance.hand_over(asyncio.Protocol())
+        await entrance.wait()
 
     asyncio.run(meet())

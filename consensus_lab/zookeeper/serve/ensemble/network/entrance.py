@@ -87,7 +87,7 @@ class Entrance(asyncio.Protocol):
 
     def hand_over(self, protocol: asyncio.Protocol, rest: bytes = b"") -> None:
         """Pass the connection to its real protocol, with the data that has arrived. Raises EOFError if it is lost."""
-        if self._is_lost:
+        if not self.is_open:  # TLS may be about to tell this protocol of the end, and would not tell the next one
             raise EOFError
         self.transport.set_protocol(protocol)
         self.transport.resume_reading()
