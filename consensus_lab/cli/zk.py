@@ -332,7 +332,6 @@ def ensemble(
     from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
     from consensus_lab.zookeeper.serve.faults.ensemble import FaultyEnsemble
     from consensus_lab.zookeeper.serve.local_ensemble import play
-    from consensus_lab.zookeeper.serve.recordings.following import ensemble_folder
 
     if no_record and trace is not None:
         raise BadInput("--trace is made of what the servers record: leave out --no-record or --trace")
@@ -342,7 +341,7 @@ def ensemble(
     if log is not None:
         given = {"--peer": peers, "--observers": observers, "--trace": trace, "--size 1": size == 1}
         kind, options = _on_log(log, [option for option, value in given.items() if value]), [absolute(log)]
-    with ensemble_folder(data) as folder:
+    with _own_folder(data) as folder:
         started = kind(folder, size, observers, port, options, click.echo)
         started.records, started.is_temporary = not no_record, data is None
         started.prepare()
@@ -353,6 +352,20 @@ def ensemble(
         asyncio.run(play(started, _prompt_of(started)))
         if trace is not None:
             merge_into(trace, [server.recording for server in started.servers.values()])
+
+
+@contextmanager
+def _own_folder(data: Path | None) -> Iterator[Path]:
+    """The folder for an ensemble, which no other one can use meanwhile."""
+    from consensus_lab.zookeeper.serve.errors import DataDirError
+    from consensus_lab.zookeeper.serve.recordings.following import ensemble_folder
+    from consensus_lab.zookeeper.serve.storage.ensemble_lock import locked
+
+    try:
+        with ensemble_folder(data) as folder, locked(folder, click.echo):
+            yield folder
+    except DataDirError as error:
+        fail(str(error))
 
 
 def _prompt_of(started: Any) -> Any:
