@@ -28,8 +28,8 @@ LONGEST_NOTIFICATION = 512 * 1024
 LEAST = -(1 << 63)
 """Sent in place of each number of an observer's vote, because it has none."""
 
-LAST_ROUND = 1 << 62
-"""A server takes over the latest round that it hears of, and counts on from there. That must fit into 64 bits."""
+LAST_ROUND = (1 << 63) - 1
+"""The latest round that fits into a notification."""
 
 STATES = (State.LOOKING, State.FOLLOWING, State.LEADING, State.OBSERVING)
 VERSION = 2
@@ -117,8 +117,6 @@ def decode_notification(body: bytes) -> ReceivedVote:
     state, leader, zxid, election_epoch = _vote.unpack_from(body)
     if not 0 <= state < len(STATES):
         raise PeerError(f"its notification has the unknown state {state}")
-    if election_epoch > LAST_ROUND:
-        raise PeerError(f"its notification has the round {election_epoch}, which leaves no room for later ones")
     peer_epoch = zxid >> 32  # the default for the oldest format, which has no peer epoch
     if len(body) >= _vote.size + _long.size:
         (peer_epoch,) = _long.unpack_from(body, _vote.size)

@@ -28,7 +28,7 @@ from consensus_lab.protocols.zab.messages import (
 )
 from consensus_lab.zookeeper.quorum.lost_data import LostDataPeer
 from consensus_lab.zookeeper.quorum.messages import NoQuorum, Refused, Requests, StillComing
-from consensus_lab.zookeeper.quorum.notifications import zxid_of
+from consensus_lab.zookeeper.quorum.notifications import LAST_ROUND, zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
@@ -73,6 +73,16 @@ class QuorumPeer(LostDataPeer):
             self.history.stop_serving()
         if self.read_only_after and not self.lacks_data:
             self.watch_for_quorum(ctx)
+
+    def look_for_leader(self, ctx: Context) -> None:
+        """After the last round that can be sent, begin again with round 1, as after a restart.
+
+        One faulty vote can take all members there. Refusing late rounds would not help: whatever the limit is, members
+        that were taken to it would refuse each other's next round. (Apache's counter overflows, to the same effect.)
+        """
+        if self.logical_clock >= LAST_ROUND:
+            self.logical_clock = 0
+        super().look_for_leader(ctx)
 
     def give_up(self, reason: str, ctx: Context) -> None:
         """Also keep what the log will say of it."""

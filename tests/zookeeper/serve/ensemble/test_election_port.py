@@ -251,27 +251,36 @@ def test_a_server_that_reads_no_votes_loses_its_connection(
     asyncio.run(story())
 
 
-@pytest.mark.parametrize(
-    ("sent", "reason"),
-    [
-        (struct.pack(">i", 500_000) + bytes(10), "it does not finish a notification within"),
-        (vote_for(2, round=(1 << 63) - 1), "which leaves no room for later ones"),
-    ],
-    ids=["unfinished", "last round"],
-)
-def test_a_vote_that_would_do_harm_ends_the_connection(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, sent: bytes, reason: str
+def test_an_unfinished_vote_ends_the_connection(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After the last round, our server could not have written the number of its next one."""
     monkeypatch.setattr(election_port, "VOTE_WITHIN", 0.05)
 
     async def story() -> None:
         async with playing(tmp_path, 1) as ensemble:
             reader, writer = await greet(ensemble, 2)
-            writer.write(sent)
+            writer.write(struct.pack(">i", 500_000) + bytes(10))
             await ended(reader)
-            assert reason in caplog.text
-            assert ensemble.member.process.logical_clock == 1
+            assert "it does not finish a notification within" in caplog.text
+
+    asyncio.run(story())
+
+
+@pytest.mark.parametrize(("huge", "following"), [(1 << 62, (1 << 62) + 1), ((1 << 63) - 1, 1)])
+def test_a_huge_round_is_followed_by_one_that_members_accept(tmp_path: Path, huge: int, following: int) -> None:
+    async def story() -> None:
+        async with playing(tmp_path, 1) as ensemble:
+            learners = await ensemble.learners(2)
+            reader, writer = await greet(ensemble, 2)
+            writer.write(vote_for(2, huge))
+            while (await next_vote(reader)).election_epoch != huge:
+                pass
+            leader = await learners.get()
+            await scripted.lead(leader, 1)
+            leader.close()
+            while (vote := await next_vote(reader)).election_epoch == huge:
+                pass
+            assert vote.election_epoch == following
 
     asyncio.run(story())
 
