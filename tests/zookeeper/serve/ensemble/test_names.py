@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.serve.ensemble import election_port
 from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
 from consensus_lab.zookeeper.serve.ensemble.identity import examine
 from consensus_lab.zookeeper.serve.ensemble.network import resolver, search
@@ -19,7 +20,7 @@ from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, is
 from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, playing
-from tests.zookeeper.serve.ensemble.test_election_port import calls_at, until
+from tests.zookeeper.serve.ensemble.test_election_port import calls_at, greet, until
 
 
 @dataclass
@@ -87,6 +88,32 @@ def test_a_slow_resolver_is_asked_once_and_its_late_answer_is_used(dns: Dns, mon
         await asyncio.wait(asker._asked.values())
         assert await asker.addresses("zk1.test") == [LOOPBACK]
         assert dns.asked == ["zk1.test"]
+
+    asyncio.run(story())
+
+
+def test_answers_that_nobody_waits_for_leave_room_for_new_questions(
+    tmp_path: Path, dns: Dns, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Guest 0 has lost its place to guest 9 while its name was looked up."""
+    monkeypatch.setattr(resolver, "MOST_QUESTIONS", 1)
+    monkeypatch.setattr(election_port, "MOST_GUESTS", 1)
+    dns.addresses["zk1.test"] = LOOPBACK
+    dns.works.clear()
+
+    async def story() -> None:
+        async with playing(tmp_path, 3) as ensemble:
+            port = ensemble.member.bus._election
+            asker = port._links._resolver
+            await greet(ensemble, 0, host="guest.test")
+            await until(lambda: dns.asked)
+            await greet(ensemble, 9)
+            await until(lambda: 9 in port._guests)
+            with pytest.raises(OSError, match="has not answered 1 earlier questions"):
+                await asker.addresses("zk1.test")
+            dns.works.set()
+            await asyncio.wait(asker._asked.values())
+            assert await asker.addresses("zk1.test") == [LOOPBACK]
 
     asyncio.run(story())
 

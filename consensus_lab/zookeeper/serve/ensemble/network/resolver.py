@@ -53,7 +53,10 @@ class Resolver:
 
     def _begin(self, question: tuple[Any, ...]) -> asyncio.Future[Any]:
         if len(self._asked) >= MOST_QUESTIONS:
-            raise OSError(f"the resolver has not answered {MOST_QUESTIONS} earlier questions")
+            answered = next((old for old, answer in self._asked.items() if answer.done()), None)
+            if answered is None:
+                raise OSError(f"the resolver has not answered {MOST_QUESTIONS} earlier questions")
+            del self._asked[answered]  # a late answer, for which nobody may ever come back
         loop = asyncio.get_running_loop()
         self._asked[question] = answer = loop.create_future()
         answer.add_done_callback(lambda _: loop.call_later(KEPT, self._forget, question, answer))
