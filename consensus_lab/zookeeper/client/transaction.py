@@ -2,13 +2,15 @@
 
     results = await zk.transaction().check("/config", 3).set_data("/config", b"new").create("/config/note").commit()
 
-Or ``async with zk.transaction() as changes:``, which commits at its end. As in kazoo the results are a list. Where one
-write was refused, each has its error in its place: RolledBackError before it, RuntimeInconsistency behind it.
+Or ``async with zk.transaction() as changes:``, which commits at its end unless the block has done so. As in kazoo the
+results are a list. Where one write was refused, each has its error in its place: RolledBackError before it,
+RuntimeInconsistency behind it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any
 
 from consensus_lab.zookeeper.client import arguments, operations
@@ -37,6 +39,8 @@ class Transaction(AsyncOnly):
     ) -> None:
         self.operations: list[Packet] = []
         self.results: list[Any] = []
+        self.committed = False  # whether it was sent, with whatever result
+        self._sent = 0  # how many of the operations
         self._submit = submit
         self._real = real
         self._chroot = chroot
@@ -74,21 +78,26 @@ class Transaction(AsyncOnly):
     def commit(self) -> Awaitable[list[Any]]:
         """Carry out all writes or none. Returns the result or the error of each write."""
         parts = [encode(MultiHeader(operation.type, False, -1)) + operation.body for operation in self.operations]
-        return self._submit(Packet(OpCode.multi, b"".join([*parts, END]), self._read))
+        self.committed, self._sent = True, len(parts)
+        return self._submit(Packet(OpCode.multi, b"".join([*parts, END]), partial(self._read, [*self.operations])))
 
     async def __aenter__(self) -> Transaction:
+        self.committed = False
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *error: object) -> None:
-        if kind is None:
+        if kind is None and not self.committed:
             self.results = await self.commit()
+        elif kind is None and len(self.operations) > self._sent:
+            raise ValueError("a write was added after `commit`, and is not sent: begin a new transaction for it")
 
-    def _read(self, data: bytes, at: int, end: int) -> list[Any]:
+    def _read(self, sent: list[Packet], data: bytes, at: int, end: int) -> list[Any]:
         archive = InputArchive(data, at)
         results = []
-        for operation in self.operations:
+        for operation in sent:
             header = archive.read_record(MultiHeader)
             results.append(self._result(header.type, operation, archive))
+        self.results = results
         return results
 
     def _result(self, type: int, operation: Packet, archive: InputArchive) -> Any:

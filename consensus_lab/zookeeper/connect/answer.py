@@ -15,9 +15,28 @@ FORGOTTEN = "a call to ZooKeeper was used without its answer: write `await` befo
 
 
 class Answer(asyncio.Future[Any]):
-    """The answer to a call, which may not have come yet. It also has the methods of kazoo's `IAsyncResult`."""
+    """The answer to a call, which may not have come yet. It also has the methods of kazoo's `IAsyncResult`.
+
+    It is a future, because its request is under way. But people take `zk.get(path)` for a coroutine, and give it to
+    `asyncio.create_task`. So it has a coroutine's `send`, `throw` and `close`, too. Only `asyncio.wait` refuses an
+    object with these three. It first puts its arguments into a set, so an answer that is hashed gives up its `close`.
+    """
 
     __slots__ = ()
+
+    def send(self, value: None) -> Any:
+        return self.__await__().send(value)
+
+    def throw(self, *error: Any) -> Any:
+        self.cancel()
+        return self.__await__().throw(*error)
+
+    def close(self) -> None:
+        self.cancel()
+
+    def __hash__(self) -> int:
+        self.__class__ = FutureAnswer
+        return super().__hash__()
 
     def _forgotten(self, *anything: object) -> NoReturn:
         raise TypeError(FORGOTTEN)
@@ -60,6 +79,13 @@ class Answer(asyncio.Future[Any]):
 
     def unlink(self, callback: Callable[[Answer], object]) -> None:
         self.remove_done_callback(callback)
+
+
+class FutureAnswer(Answer):
+    """An answer that does not count as a coroutine."""
+
+    __slots__ = ()
+    close = None  # type: ignore[assignment]
 
 
 def _no_field(answer: Answer) -> NoReturn:

@@ -7,12 +7,17 @@ import inspect
 import logging
 from collections import deque
 from collections.abc import Coroutine
-from typing import Any
+from typing import Any, TypeGuard
 
 
 async def outcome(returned: Any) -> Any:
     """The result of a user's function, which may be a plain one or an `async def`."""
     return await returned if inspect.isawaitable(returned) else returned
+
+
+def is_unfinished(returned: object) -> TypeGuard[Coroutine[Any, Any, object]]:
+    """Whether a callback has returned work that must still be run. A call that it has made goes on by itself."""
+    return isinstance(returned, Coroutine) and not asyncio.isfuture(returned)
 
 
 class InOrder:

@@ -26,11 +26,12 @@ from consensus_lab.zookeeper.client import (
 from consensus_lab.zookeeper.client.api import WATCH, Listener
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
+from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.connect import kazoo_locks, kazoo_recipes, watches
 from consensus_lab.zookeeper.connect.answer import begun
-from consensus_lab.zookeeper.connect.callbacks import outcome
-from consensus_lab.zookeeper.connect.calls import self_starting
+from consensus_lab.zookeeper.connect.callbacks import is_unfinished, outcome
+from consensus_lab.zookeeper.connect.calls import Call, self_starting
 from consensus_lab.zookeeper.connect.connection import Connection
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
 from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
@@ -59,6 +60,21 @@ class Client(ZooKeeper, AsyncOnly):
         self.logger = options.log
         self.default_acl = options.default_acl
         self.repairs_paths = True  # the shell refuses what zkCli refuses
+        self._submit = self._submit_in_loop  # type: ignore[assignment]
+
+    def _submit_in_loop(self, packet: Packet) -> Awaitable[Any]:
+        """Only the event loop may use the socket. So it also sends the request of another thread."""
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            if self.connection.wanted and self.connection.loop.is_running():
+                call = Call(self._submit_later(packet))
+                self.connection.loop.call_soon_threadsafe(call.begin_unless_taken)
+                return call
+        return self.cnxn.queue_packet(packet)
+
+    async def _submit_later(self, packet: Packet) -> Any:
+        return await self.cnxn.queue_packet(packet)
 
     # -- start and end -----------------------------------------------------------------------------------------------
 
@@ -114,6 +130,11 @@ class Client(ZooKeeper, AsyncOnly):
         if randomize_hosts is not None:
             self.options.randomize_hosts = randomize_hosts
         self.cnxn.hosts = self.connection.provider(parser)
+
+    @property
+    def read_only(self) -> bool:
+        """Whether the client also accepts a server that can only read."""
+        return self.cnxn.read_only
 
     @property
     def last_zxid(self) -> int:
@@ -211,7 +232,7 @@ class Client(ZooKeeper, AsyncOnly):
         except Exception:
             self.logger.exception("a listener failed for the state %s", state)
             return
-        if isinstance(rest, Coroutine):
+        if is_unfinished(rest):
             self.connection.listeners.add(self._finish_telling(listener, rest))
         elif rest is True:
             self.remove_listener(listener)
