@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import sys
 import uuid
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
@@ -20,7 +21,7 @@ from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState, WatchedEvent
 from consensus_lab.zookeeper.connect import obstacles
 from consensus_lab.zookeeper.connect.answer import Answer
-from consensus_lab.zookeeper.connect.callbacks import InOrder
+from consensus_lab.zookeeper.connect.callbacks import InOrder, is_unfinished
 from consensus_lab.zookeeper.connect.errors import NoServer
 from consensus_lab.zookeeper.connect.obstacles import SHORT, LongRequests, Refusals
 from consensus_lab.zookeeper.connect.options import RECONNECTING, Options, connect_string, parsed
@@ -30,6 +31,8 @@ from consensus_lab.zookeeper.wire.jute import JuteError
 
 CLEANING_UP = 1.0
 """Seconds that the end of a `connect` block waits for callbacks, and for work such as to put an element back."""
+LETTING_GO = 0.5
+"""Seconds that a cancelled task waits for its server to confirm that a lock or the like is given up."""
 
 
 class Socket(asyncio.Protocol):
@@ -79,7 +82,7 @@ class Connection:
         self.send_thread = SendThread(cnxn)
         # Listeners have a queue of their own: a watcher may wait for a server, and that must not delay SUSPENDED.
         self.watchers, self.listeners = InOrder("a watcher", options.log), InOrder("a listener", options.log)
-        cnxn.event_thread.run_later, cnxn.event_thread.logger = self.watchers.add, options.log
+        cnxn.event_thread.run_later, cnxn.event_thread.logger = self._run_later, options.log
         cnxn.event_thread.default_watchers[self._changed] = None
         self.me = options.name
         self.future: Callable[[], Answer] = _not_started
@@ -124,6 +127,18 @@ class Connection:
             work.close()
         else:
             self.keep(self._finish(work))
+
+    async def let_go(self, work: Coroutine[Any, Any, bool | None]) -> bool | None:
+        """See `recipes.basics.let_go`. In a `finally` or `__aexit__`, `sys.exception` tells why the block ends."""
+        if not isinstance(sys.exception(), asyncio.CancelledError):
+            return await work
+        rest = self.keep(self._finish(work))
+        await asyncio.wait([rest], timeout=LETTING_GO if self.cnxn.state in SERVING else 0)
+        return None
+
+    def _run_later(self, returned: object) -> None:
+        if is_unfinished(returned):
+            self.watchers.add(returned)
 
     def keep(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run a task that ends with the client, at the latest."""

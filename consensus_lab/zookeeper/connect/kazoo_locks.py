@@ -71,7 +71,7 @@ class Contender(AsyncOnly):
             await self._let_go()  # it may have come just before
             raise CancelledError(f"the wait for {self.path} was cancelled")
         if blocking and not self.is_acquired:
-            raise locks.LockTimeout(f"{self.path} was not free within {seconds} seconds")
+            raise locks.timed_out(self.zk, f"{self.path} was not free", seconds)
         return self.is_acquired
 
     async def _try_until(self, end: float | None, *, waits: bool) -> None:
@@ -185,7 +185,7 @@ class Semaphore(Contender):
         end = _end(timeout)
         if not await self._take_turn(waits=blocking and timeout != 0, end=end):
             if blocking:
-                raise locks.LockTimeout(f"{self.path} was not free within {timeout} seconds")
+                raise locks.timed_out(self.zk, f"{self.path} was not free", timeout)
             return False
         try:
             self.cancelled = False

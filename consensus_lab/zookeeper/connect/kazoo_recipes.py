@@ -6,14 +6,15 @@ The locks, the semaphore and the election are in `kazoo_locks`.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator
+from contextlib import suppress
 from functools import wraps
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
-from consensus_lab.zookeeper.client import ConnectionClosedError, KeeperState, SessionExpiredError
+from consensus_lab.zookeeper.client import ConnectionClosedError, KeeperState, SessionExpiredError, ZooKeeper
 from consensus_lab.zookeeper.connect.calls import Call, F, NotYet, checked
 from consensus_lab.zookeeper.recipes import barriers, membership, naming, queues
-from consensus_lab.zookeeper.recipes.basics import check_timeout
+from consensus_lab.zookeeper.recipes.basics import check_timeout, within
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.connect.client import Client
@@ -56,13 +57,28 @@ async def in_any_session(zk: Client, attempt: Callable[[], Awaitable[T]]) -> T:
 
 
 def lasting(method: F) -> F:
-    """For a method that may be done twice. One that may not is only `checked`, and raises SessionExpiredError: its
-    receipt has gone with the session, so nobody knows whether it was done.
-    """
+    """For a method that may be done twice."""
 
     @wraps(method)
     async def call(self: Any, *given: Any, **named: Any) -> Any:
         return await in_any_session(self.zk, lambda: method(self, *given, **named))
+
+    return checked(cast(F, call))
+
+
+def at_most_once(method: F) -> F:
+    """For a method that must not be done twice. It raises SessionExpiredError: its receipt has gone with the session,
+    so nobody knows whether it was done.
+    """
+
+    @wraps(method)
+    async def call(self: Any, *given: Any, **named: Any) -> Any:
+        try:
+            return await method(self, *given, **named)
+        except SessionExpiredError as error:
+            error.args = (self.path,)  # not that of the receipt
+            error.cause = ": ".join(filter(None, ("the write may have been done, or not", error.cause)))
+            raise
 
     return checked(cast(F, call))
 
@@ -80,33 +96,92 @@ class Sized:
 class Queue(Sized, queues.Queue):
     """Its `get` does not wait: it returns None if the queue is empty."""
 
-    put = checked(queues.Queue.put)
-    get = poll = checked(queues.Queue.poll)  # type: ignore[assignment]
+    put = at_most_once(queues.Queue.put)
+    get = poll = at_most_once(queues.Queue.poll)  # type: ignore[assignment]
     size = lasting(queues.Queue.size)
 
 
-class LockingQueue(Sized, queues.LockingQueue):
-    """Its `get` returns the same element again, until that is consumed or released."""
+class Consumer(queues.LockingQueue):
+    """One task's part of a LockingQueue. Its `get` returns the same element until that is consumed or released."""
 
-    _element: bytes | None = None
+    def __init__(self, zk: ZooKeeper, path: str) -> None:
+        super().__init__(zk, path)
+        self._element: bytes | None = None
+        self._turn = asyncio.Lock()
 
-    put = checked(queues.LockingQueue.put)
-    put_all = checked(queues.LockingQueue.put_all)
     consume = checked(queues.LockingQueue.consume)
     release = checked(queues.LockingQueue.release)
     holds_lock = lasting(queues.LockingQueue.holds_lock)
-    size = lasting(queues.LockingQueue.size)
 
     @lasting
     async def get(self, timeout: float | None = None) -> Any:  # noqa: ASYNC109
-        if not await self.holds_lock():
-            self._element = await after_first_look(super().get, timeout, None)
-        return self._element
+        with suppress(TimeoutError):
+            return await after_first_look(lambda limit: within(self.zk, limit, self._in_turn(limit)), timeout, None)
+        return None
+
+    async def _in_turn(self, limit: float | None) -> bytes | None:
+        """Two calls at once, as in `gather`, return the same element. With the limit 0, the second does not wait."""
+        if limit == 0 and self._turn.locked():
+            return None
+        async with self._turn:
+            if not await self.holds_lock():
+                self._element = await self._get(waits=limit != 0)
+            return self._element
+
+
+class LockingQueue(Sized, queues.LockingQueue):
+    """Tasks may share it: each has an element of its own.
+
+    An element belongs to the task that has called `get`, which need not be the one that runs the call: `wait_for` and
+    `gather` make tasks of their own. So these methods choose the consumer at once, and are no `async def`.
+    """
+
+    def __init__(self, zk: Client, path: str) -> None:
+        super().__init__(zk, path)
+        self._consumers: dict[asyncio.Task[Any] | None, Consumer] = {}
+
+    put = checked(queues.LockingQueue.put)
+    put_all = at_most_once(queues.LockingQueue.put_all)
+    size = lasting(queues.LockingQueue.size)
+
+    def get(self, timeout: float | None = None) -> Any:
+        """A task that is new here goes on where one has ended, so that its element does not stay taken."""
+        if (task := _calling_task()) not in self._consumers:
+            ended = {each: consumer for each, consumer in self._consumers.items() if each is not None and each.done()}
+            last = max(ended, key=lambda each: bool(ended[each].mine), default=None)
+            self._consumers[task] = self._consumers.pop(last) if last else Consumer(self.zk, self.path)
+        return self._consumers[task].get(timeout)
+
+    def _consumer(self) -> Consumer:
+        """That of the calling task. A task that has never called `get` means the only element that is taken."""
+        if own := self._consumers.get(_calling_task()):
+            return own
+        busy = [each for each in self._consumers.values() if each.mine]
+        if len(busy) > 1:
+            raise RuntimeError(
+                "several tasks have an element of this queue: call this in the task that has called `get`"
+            )
+        return busy[0] if busy else Consumer(self.zk, self.path)
+
+    def holds_lock(self) -> Coroutine[Any, Any, bool]:
+        return self._consumer().holds_lock()
+
+    def consume(self) -> Coroutine[Any, Any, bool]:
+        return self._consumer().consume()
+
+    def release(self) -> Coroutine[Any, Any, bool]:
+        return self._consumer().release()
 
     @checked
     async def work(self, do: queues.Do) -> None:
         """Tasks that share this object each get an element of their own."""
         await queues.LockingQueue(self.zk, self.path).work(do)
+
+
+def _calling_task() -> asyncio.Task[Any] | None:
+    with suppress(RuntimeError):  # another thread has no event loop
+        return asyncio.current_task()
+    return None
 
 
 class Barrier(barriers.Barrier):
@@ -146,7 +221,7 @@ class Value(NotYet):
 
 
 class Counter(naming.Counter):
-    add = checked(naming.Counter.add)
+    add = at_most_once(naming.Counter.add)
     _read = lasting(naming.Counter.value)
 
     @property
@@ -157,8 +232,6 @@ class Counter(naming.Counter):
 class Party(Sized, membership.Party):
     """`async for` gives the identifier of each member, also if several have the same one, or none."""
 
-    participating = False
-
     def __init__(self, zk: Client, path: str, identifier: str | None = None) -> None:
         super().__init__(zk, path, identifier)
         self.identifier = str(identifier or "")
@@ -168,15 +241,8 @@ class Party(Sized, membership.Party):
     def create_path(self) -> str:
         return self.mine
 
-    @lasting
-    async def join(self) -> None:
-        await super().join()
-        self.participating = True
-
-    @lasting
-    async def leave(self) -> bool:
-        self.participating = False
-        return await super().leave()
+    join = lasting(membership.Party.join)
+    leave = lasting(membership.Party.leave)
 
     @lasting
     async def size(self) -> int:

@@ -19,7 +19,7 @@ from consensus_lab.zookeeper.client import (
     leave,
 )
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_once, delete_once
 
 NODES = ("/barrier",)
@@ -37,7 +37,7 @@ class Barrier(Recipe):
 
     async def remove(self) -> bool:
         """Let everybody pass. False if the barrier was not up."""
-        return await delete_once(self.zk, self.path)
+        return await let_go(self.zk, delete_once(self.zk, self.path)) is not False
 
     async def wait(self, timeout: float | None = None) -> bool:  # noqa: ASYNC109
         """Wait until the node is deleted, and return True. False if it is still there after `timeout` seconds."""
@@ -175,11 +175,14 @@ class DoubleBarrier(Recipe, AsyncOnly):
         If the call is cancelled, this client still leaves, or the others would wait for it.
         """
         self.participating = False
+        await let_go(self.zk, self._leave(self.mine))
+
+    async def _leave(self, mine: str) -> None:
         members: dict[str, int] = {}
         try:
-            await self._go_out(self.mine, members)
+            await self._go_out(mine, members)
         except BaseException:
-            self.zk.in_background(self._go_out(self.mine, members))
+            self.zk.in_background(self._go_out(mine, members))
             raise
 
     async def _go_out(self, mine: str, members: dict[str, int]) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine, Iterable
+from collections.abc import Awaitable, Coroutine, Iterable
 from contextlib import AbstractAsyncContextManager, suppress
 from typing import Any, Protocol, TypeVar, cast
 
@@ -64,10 +64,22 @@ class RealTime(Protocol):
     def time_limit(self, seconds: float) -> AbstractAsyncContextManager[object]:
         """Cancels its block after this time, and raises TimeoutError."""
 
+    async def let_go(self, work: Coroutine[Any, Any, bool | None]) -> bool | None:
+        """As the function of this name below."""
+
 
 def is_real(zk: ZooKeeper) -> bool:
     """Whether the client talks to real servers, where it may meet clients of other libraries."""
     return hasattr(zk.cnxn.host, "time_limit")
+
+
+def let_go(zk: ZooKeeper, work: Coroutine[Any, Any, bool | None]) -> Awaitable[bool | None]:
+    """Wait for `work`, which gives something up, such as a lock.
+
+    A task that was cancelled does this on its way out, and must end even if no server answers. So it waits only for a
+    moment, and gets None and no error. The work goes on in the background.
+    """
+    return cast(RealTime, zk.cnxn.host).let_go(work) if is_real(zk) else work
 
 
 def check_timeout(seconds: object) -> None:

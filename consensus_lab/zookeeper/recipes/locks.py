@@ -17,7 +17,7 @@ from typing import Any, ClassVar, NoReturn
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes import curator
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, texts_of, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, texts_of, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_numbered, delete_once, number
 
 NODES = ("/lock",)
@@ -48,8 +48,13 @@ async def in_time(
     except TimeoutError:
         pass
     if blocking:
-        raise LockTimeout(f"{refusal} within {seconds} seconds")
+        raise timed_out(zk, refusal, seconds)
     return False
+
+
+def timed_out(zk: ZooKeeper, refusal: str, seconds: float | None) -> LockTimeout:
+    """Without a connection, the lock may have been free all the time."""
+    return LockTimeout(f"{refusal} within {seconds} seconds" + ("" if zk.connected else "; no server is connected"))
 
 
 class Lock(Recipe, AsyncOnly):
@@ -187,7 +192,7 @@ class Lock(Recipe, AsyncOnly):
 
     async def __aexit__(self, *error: object) -> None:
         self.in_use = self.is_acquired = False
-        await delete_once(self.zk, f"{self.path}/{self.mine}")
+        await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

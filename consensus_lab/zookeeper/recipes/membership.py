@@ -9,7 +9,7 @@ from typing import NoReturn
 
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, texts_of
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, let_go, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once, own_name
 
 NODES = ("/party",)
@@ -22,7 +22,9 @@ class Party(Recipe, AsyncOnly):
     def __init__(self, zk: ZooKeeper, path: str, identifier: str | None = "") -> None:
         super().__init__(zk, path)
         self.identifier = str(identifier or zk.me)
+        self.participating = False
         self._name = zk.new_name()
+        self._is_given_up = False  # then the node of this name may still be deleted in the background
 
     @property
     def mine(self) -> str:
@@ -31,12 +33,21 @@ class Party(Recipe, AsyncOnly):
 
     async def join(self) -> None:
         """Become a member, for as long as this session lives."""
-        self._name = own_name(self.zk, self._name)
-        await create_once(self.zk, self.mine, self.identifier.encode(), ephemeral=True, makepath=True)
+        self._name = self.zk.new_name() if self._is_given_up else own_name(self.zk, self._name)
+        self._is_given_up = False
+        try:
+            await create_once(self.zk, self.mine, self.identifier.encode(), ephemeral=True, makepath=True)
+        except BaseException:  # such as a time limit: the node may be created all the same
+            if not self.participating:
+                self._is_given_up = True
+                self.zk.in_background(delete_once(self.zk, self.mine))
+            raise
+        self.participating = True
 
     async def leave(self) -> bool:
         """Stop being a member."""
-        return await delete_once(self.zk, self.mine)
+        self.participating, self._is_given_up = False, True
+        return await let_go(self.zk, delete_once(self.zk, self.mine)) is not False
 
     async def __aenter__(self) -> Party:
         await self.join()

@@ -6,8 +6,8 @@ must allow this.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import NoReturn, overload
 
 from consensus_lab.zookeeper.client import (
@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, let_go, tidy, within
 from consensus_lab.zookeeper.recipes.exactly_once import append_once, commit_once, delete_once
 
 NODES = ("/queue", "/queue/entries", "/queue/taken")
@@ -139,6 +139,18 @@ class LockingQueue(_AnyQueue):
         super().__init__(zk, path)
         self.mine = ""  # the element that this client works on
         self._me = b""  # the data of its mark
+        self._under_way: set[str] = set()
+
+    @contextmanager
+    def _one_task(self, call: str) -> Iterator[None]:
+        """This object remembers one element. With two tasks, one would consume the element of the other."""
+        if call in self._under_way:
+            raise RuntimeError(f"another task is in `{call}`: give each task a LockingQueue of its own, on this path")
+        self._under_way.add(call)
+        try:
+            yield
+        finally:
+            self._under_way.remove(call)
 
     async def put(self, value: bytes, priority: int = 100) -> None:
         """Add an element. Elements with a lower priority number are taken first."""
@@ -156,17 +168,18 @@ class LockingQueue(_AnyQueue):
         """Take an element and process it. If this client crashes before the end, or `do` raises an error, another one
         gets the element.
         """
-        element = await self.get()
-        try:
-            await do(element)
-        except Exception:
-            with suppress(ZookeeperError):  # without a session there is no mark any more
-                await self.release()
-            raise
-        except BaseException:
-            self.zk.in_background(self.release())
-            raise
-        await self.consume()
+        with self._one_task("work"):
+            element = await self.get()
+            try:
+                await do(element)
+            except Exception:
+                with suppress(ZookeeperError):  # without a session there is no mark any more
+                    await self.release()
+                raise
+            except BaseException:
+                self.zk.in_background(self.release())
+                raise
+            await self.consume()
 
     @overload
     async def get(self) -> bytes: ...
@@ -178,7 +191,8 @@ class LockingQueue(_AnyQueue):
         taken until the session ends.
         """
         try:
-            return await within(self.zk, timeout, self._get(waits=timeout != 0))
+            with self._one_task("get"):
+                return await within(self.zk, timeout, self._get(waits=timeout != 0))
         except TimeoutError:
             return None
 
@@ -251,7 +265,7 @@ class LockingQueue(_AnyQueue):
         """Whether this client has an element, and its mark is still there."""
         return bool(self.mine) and await self._is_mine(f"{self.path}/taken/{self.mine}", self._me)
 
-    def _let_go(self) -> str:
+    def _forget(self) -> str:
         """The name of this client's element. Empty if it has none, or took it in a session that has ended since: then
         the element may be another consumer's.
         """
@@ -260,17 +274,26 @@ class LockingQueue(_AnyQueue):
 
     async def consume(self) -> bool:
         """Delete the element and its mark, because the work is done. False if this client has none."""
-        if name := self._let_go():
-            await delete_once(self.zk, f"{self.path}/entries/{name}")
-            await delete_once(self.zk, f"{self.path}/taken/{name}")
+        if name := self._forget():
+            try:
+                await let_go(self.zk, self._delete(name))
+            except Exception:
+                raise
+            except BaseException:
+                self.zk.in_background(self._delete(name))
+                raise
         return bool(name)
+
+    async def _delete(self, name: str) -> None:
+        await delete_once(self.zk, f"{self.path}/entries/{name}")
+        await delete_once(self.zk, f"{self.path}/taken/{name}")
 
     async def release(self) -> bool:
         """Give the element back: the work is not done, and another consumer may take it. False if there is none."""
-        if name := self._let_go():
+        if name := self._forget():
             mark, me = f"{self.path}/taken/{name}", self._me
             try:
-                await self._unmark(mark, me)
+                await let_go(self.zk, self._unmark(mark, me))
             except BaseException:
                 self.zk.in_background(self._unmark_if_mine(mark, me))
                 raise

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly, shown
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, texts_of
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, let_go, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
 from consensus_lab.zookeeper.recipes.locks import IN_USE, Lock, in_time
 
@@ -98,7 +98,7 @@ class Semaphore(Recipe, AsyncOnly):
         """Give the lease back. False if this Semaphore has none."""
         if held := self.is_acquired:
             self.in_use = self.is_acquired = False
-            await delete_once(self.zk, f"{self.path}/{self.mine}")
+            await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
         return held
 
     async def lease_holders(self) -> list[str]:

@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.client import (
     enter,
 )
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once, create_once, own_name
+from consensus_lab.zookeeper.recipes.exactly_once import commit_once, create_once, delete_once, own_name
 
 NODES = ("/services", "/services/web", "/loads")
 """The nodes that the recipes of this file need."""
@@ -34,14 +34,21 @@ class Instance:
         self.address = address
         self.port = port
         self.id = zk.new_name()
+        self._listed = ""  # the node of the last `register` that has ended well
 
     async def register(self) -> None:
         """List it, for as long as this session lives. The nodes above it are created if they are missing."""
         self.id = own_name(self.zk, self.id)
         told = {"name": self.name, "id": self.id, "address": self.address, "port": self.port, "serviceType": "DYNAMIC"}
-        await create_once(
-            self.zk, f"{self.path}/{self.name}/{self.id}", json.dumps(told).encode(), ephemeral=True, makepath=True
-        )
+        node = f"{self.path}/{self.name}/{self.id}"
+        try:
+            await create_once(self.zk, node, json.dumps(told).encode(), ephemeral=True, makepath=True)
+        except BaseException:  # such as a time limit: the node may be created all the same
+            if node != self._listed:
+                self.zk.in_background(delete_once(self.zk, node))
+                self.id = self.zk.new_name()
+            raise
+        self._listed = node
 
     async def stay_registered(self) -> None:
         """The same, and again with a new session after each that expired, until the client is closed."""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from itertools import count
 from typing import Any
 
 from consensus_lab.zookeeper.connect import Client, connect
 from consensus_lab.zookeeper.serve.service import now
 from tests.patience import PATIENCE
+from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import Running
 
 _numbers = count()
@@ -41,3 +43,15 @@ class Stage:
             self.server.server.service.end_turn_soon()
 
         self.server.ask(end())
+
+
+@asynccontextmanager
+async def without_server(zk: Client) -> AsyncIterator[None]:
+    """The client finds no server during this block. Its session lives on."""
+    [server], lost = zk.hosts, zk.state_change()
+    with reserved_port() as port:
+        zk.set_hosts(f"127.0.0.1:{port}{zk.chroot}")
+        zk.connection.hang_up()
+        await lost
+        yield
+    zk.set_hosts(f"{server}{zk.chroot}")
