@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.faults.arguments import FaultError
-    from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, Tried
+    from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, NotTriedWarning, Tried
     from consensus_lab.zookeeper.testing.several import Ensemble
     from consensus_lab.zookeeper.testing.single import Server
 
-__all__ = ["Ensemble", "FaultError", "LostAnswerError", "Server", "Tried", "ensemble", "server"]
+__all__ = ["Ensemble", "FaultError", "LostAnswerError", "NotTriedWarning", "Server", "Tried", "ensemble", "server"]
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -32,6 +32,7 @@ PLACES = {
     "Ensemble": "testing.several",
     "FaultError": "serve.faults.arguments",
     "LostAnswerError": "testing.answers_report",
+    "NotTriedWarning": "testing.answers_report",
     "Server": "testing.single",
     "Tried": "testing.answers_report",
 }

@@ -12,7 +12,8 @@ from traceback import FrameSummary
 from consensus_lab.kernel.harmless import harmless
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
-from consensus_lab.zookeeper.testing.user_run import innermost
+from consensus_lab.zookeeper.testing.user_run import UserRun, innermost
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 BEFORE, AFTER = 3, 8
 """How many lines of a run's log are shown before the lost answer, and after it."""
@@ -31,7 +32,7 @@ class Case:
     error: BaseException | None
     hung: bool
     allowed: bool  # the error is one that the user allows
-    frames: list[FrameSummary] = field(repr=False)
+    run: UserRun = field(repr=False)
     log: list[Exchange | Return] = field(repr=False)
 
     @property
@@ -60,6 +61,22 @@ class Tried:
     requests: list[Exchange]
     cases: list[Case] = field(default_factory=list)
     missed: list[int] = field(default_factory=list)  # the numbers of requests that did not come again
+    hidden: list[FrameSummary] = field(default_factory=list)  # lines of other threads that `undisturbed` has spared
+
+    @property
+    def all_ended_early(self) -> bool:
+        """Whether each run ended with an allowed error. The close of a session comes after the checks, if at all."""
+        cases = [case for case in self.cases if case.request.type != OpCode.close_session]
+        return bool(cases) and all(case.allowed for case in cases)
+
+    def hidden_lines(self) -> list[str]:
+        if not self.hidden:
+            return []
+        return [
+            tr("Not tried, because another thread or task made them while the test was under undisturbed():"),
+            *places(list({(frame.filename, frame.lineno): frame for frame in self.hidden}.values())),
+            tr("Give the test a client of its own on `zookeeper.hosts`, in place of that block."),
+        ]
 
     @property
     def failures(self) -> list[Case]:
@@ -77,10 +94,12 @@ class Tried:
         lines += _listed([f"{case.number:>4}  {case.request}: {case.outcome()}" for case in self.failures])
         if allowed := [case.number for case in self.cases if case.allowed]:
             lines.append(tr("Ended early with an allowed error: {numbers}.", numbers=", ".join(map(str, allowed))))
+        if self.all_ended_early:
+            lines.append(tr("No check has run after a lost answer. Catch the error in the test, and then check."))
         if self.missed:
             lines.append(tr("Not tried, because later runs did not make these requests:"))
             lines += _listed([f"{number:>4}  {self.requests[number - 1]}" for number in self.missed])
-        return harmless("\n".join(lines))
+        return harmless("\n".join(lines + self.hidden_lines()))
 
 
 class LostAnswerError(AssertionError):
@@ -94,7 +113,9 @@ class LostAnswerError(AssertionError):
 
 
 class NotTriedWarning(UserWarning):
-    """No run failed, but the answers to some requests were never lost."""
+    """No run failed, but the answers to some requests were never lost, or no check has followed a loss."""
+
+    __module__ = "consensus_lab.zookeeper.testing"
 
 
 def worst(tried: Tried) -> Case:
@@ -110,10 +131,9 @@ def report(tried: Tried, time_limit: float, left_out: int) -> str:
     lines += [f"    {case.request}", *places([case.request.where] if case.request.where else [])]
     lines += ["", tr("The requests around it, with their answers:"), *_around(case), ""]
     if case.error is None:
-        lines += [tr("After {seconds:g} s (time_limit), the test still waited:", seconds=time_limit)]
-        lines += places(case.frames)
+        lines += still_waiting(case.run, time_limit)
     else:
-        lines += [tr("Then the test failed:"), *places(case.frames), *_error_lines(innermost(case.error))]
+        lines += [tr("Then the test failed:"), *places(case.run.frames), *_error_lines(innermost(case.error))]
     lines += ["", str(tried)]
     if left_out:
         lines.append(tr("Not tried, because the run that hangs could disturb them: {count} more.", count=left_out))
@@ -126,6 +146,17 @@ def report(tried: Tried, time_limit: float, left_out: int) -> str:
         ]
     lines.append(tr("To run this case alone: lose_each_answer(..., only={number})", number=case.number))
     return "\n".join(lines)
+
+
+def still_waiting(run: UserRun, time_limit: float) -> list[str]:
+    """Where a run hangs, in each of its threads."""
+    lines = [tr("After {seconds:g} s (time_limit), the test still waited:", seconds=time_limit), *places(run.frames)]
+    for name, place in list(run.others.items())[:MOST_LISTED]:
+        lines += [tr("The thread {name} was here:", name=name), *places([place])]
+    if run.blockers:
+        names = ", ".join(run.blockers)
+        lines.append(tr("Python cannot exit until these threads end, since they are no daemons: {names}.", names=names))
+    return lines
 
 
 def places(frames: list[FrameSummary]) -> list[str]:

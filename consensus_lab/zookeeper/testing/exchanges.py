@@ -38,6 +38,8 @@ class Exchange:
     answer: bytes | None = field(default=None, repr=False)
     lost: bool = False
     where: FrameSummary | None = None  # the user's line that has made the request, if that is known
+    background: list[FrameSummary] = field(default_factory=list, repr=False)
+    """If it came under `undisturbed`: the lines at which other threads and tasks were making requests."""
 
     @cached_property
     def record(self) -> Any:

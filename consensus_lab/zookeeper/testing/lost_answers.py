@@ -21,13 +21,13 @@ from consensus_lab.zookeeper.testing.answers_report import (
     LostAnswerError,
     NotTriedWarning,
     Tried,
-    places,
     report,
+    still_waiting,
     worst,
 )
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
 from consensus_lab.zookeeper.testing.relay import Relay
-from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost, kazoo_clients
+from consensus_lab.zookeeper.testing.user_run import Test, UserRun, caller, innermost, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
@@ -82,12 +82,12 @@ class LosesAnswers:
     @contextmanager
     def undisturbed(self) -> Iterator[None]:
         """`lose_each_answer` leaves out the requests of all clients during this block: for set-up and checks."""
-        spared = [] if self._relay is None else self._relay.spared
-        spared.append(None)
+        spared, entered = [] if self._relay is None else self._relay.spared, caller()
+        spared.append(entered)
         try:
             yield
         finally:
-            spared.pop()
+            spared.remove(entered)
 
 
 class Search:
@@ -103,6 +103,7 @@ class Search:
     def through(self, only: int | Iterable[int] | None, max_requests: int) -> Tried:
         log = self._without_fault(first=True)
         tried = self._tried = Tried(_candidates(log))
+        tried.hidden = [place for each in log if isinstance(each, Exchange) for place in each.background]
         self._stable = _names(log)
         numbers = _chosen(tried, only, max_requests)
         for done, number in enumerate(numbers, 1):
@@ -119,7 +120,7 @@ class Search:
             raise LostAnswerError(report(tried, self._time_limit, 0), tried) from cause
         if not tried.cases:
             raise LostAnswerError(tr("no answer was lost, so nothing was tested") + f"\n{tried}", tried)
-        if tried.missed:
+        if tried.missed or tried.hidden or tried.all_ended_early:
             warnings.warn(NotTriedWarning(str(tried)), stacklevel=3)
         return tried
 
@@ -130,7 +131,7 @@ class Search:
             lost = next((request for request in _candidates(log) if request.lost), None)
             if lost is not None:
                 allowed = run.error is not None and isinstance(innermost(run.error), self._allow)
-                return Case(number, lost, run.error, run.hung, allowed, run.frames, log)
+                return Case(number, lost, run.error, run.hung, allowed, run, log)
             self._must_pass(run, first=False)
             self._stable &= _names(log)
         return None
@@ -156,8 +157,7 @@ class Search:
         if self._ends_sessions:
             note += "\n" + tr("lose_each_answer has ended the sessions that were open: make clients inside the test.")
         if run.error is None:
-            waits = tr("After {seconds:g} s (time_limit), the test still waited:", seconds=self._time_limit)
-            raise LostAnswerError("\n".join([note, waits, *places(run.frames)]), self._tried)
+            raise LostAnswerError("\n".join([note, *still_waiting(run, self._time_limit)]), self._tried)
         run.error.add_note(note)
         raise run.error
 
@@ -165,12 +165,12 @@ class Search:
         self._zookeeper.reset()
         with Relay(self._zookeeper.hosts, loses) as relay:
             run = UserRun(self._test, relay.hosts)
-            self._zookeeper._relay, relay.where = relay, run.where
+            self._zookeeper._relay, relay.where, relay.besides = relay, run.where, run.besides
             try:
                 run.run(self._time_limit)
             finally:
                 self._zookeeper._relay = None
-                relay.spared.append(None)  # what comes now is not the test's
+                relay.is_over = True
                 log = list(relay.log)
                 closed = {
                     each.client for each in log if isinstance(each, Exchange) and each.type == OpCode.close_session
@@ -195,7 +195,7 @@ def _chosen(tried: Tried, only: int | Iterable[int] | None, max_requests: int) -
     if all(request.type == OpCode.close_session for request in tried.requests):
         nothing = tr("the test made no request, so no answer could be lost")
         advice = tr("Connect to the `hosts` that the test is given, not to `zookeeper.hosts`.")
-        raise LostAnswerError(f"{nothing}\n{advice}", tried)
+        raise LostAnswerError("\n".join([nothing, *(tried.hidden_lines() or [advice])]), tried)
     if only is None:
         if total > max_requests:
             too_many = tr("the test makes {total} requests, and each takes a run of its own", total=total)
@@ -214,6 +214,8 @@ def _check_arguments(test: object, allow: object, time_limit: object) -> None:
     kinds = allow if isinstance(allow, tuple) else (allow,)
     if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
         raise TypeError(tr("allow takes a class of errors or a tuple of them, such as allow=ConnectionLoss"))
+    if issubclass(AssertionError, kinds):
+        raise ValueError(tr("this allow would let a failed assertion pass: name the error, as in allow=ConnectionLoss"))
     if not isinstance(time_limit, int | float) or not time_limit > 0:
         raise ValueError(tr("time_limit takes the seconds that one run may take, such as time_limit=60"))
 

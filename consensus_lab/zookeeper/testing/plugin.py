@@ -87,7 +87,13 @@ def zookeeper(request: pytest.FixtureRequest, _zookeeper_kept: Kept) -> Server:
     Faults: expire_session, drop_connections, lose_next_answer, lose_each_answer, advance_time, kill, restart.
     """
     settings = marked(request.node)
-    settings.pop("size", None)
+    size = settings.pop("size", None)  # that of a class or a module may be meant for its other tests
+    is_own = any(it.name == "zookeeper" and "size" in it.kwargs for it in request.node.own_markers)
+    if is_own and "zookeeper_ensemble" not in request.fixturenames:
+        pytest.fail(
+            f"size={size} has no effect on the fixture zookeeper, which is one server: use zookeeper_ensemble",
+            pytrace=False,
+        )
     server: Server = _zookeeper_kept.fresh(None, settings)
     request.node.stash.setdefault(GIVEN, []).append(server)
     return server

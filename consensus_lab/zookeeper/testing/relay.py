@@ -16,6 +16,7 @@ from contextlib import suppress
 from traceback import FrameSummary
 
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
+from consensus_lab.zookeeper.testing.user_run import Caller
 from consensus_lab.zookeeper.wire.framing import LENGTH
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -35,7 +36,9 @@ class Relay:
     def __init__(self, servers: str, loses: Callable[[Exchange], bool]) -> None:
         self.log: list[Exchange | Return] = []
         self.sessions: dict[int, int] = {}  # the number of each session's client
-        self.spared: list[object] = []  # one entry for each block in which no answer may be lost
+        self.spared: list[Caller] = []  # who has entered each block in which no answer may be lost
+        self.is_over = False  # what comes now is not the test's
+        self.besides: Callable[[list[Caller], int], list[FrameSummary]] = lambda callers, session: []
         self.where: Callable[[int], FrameSummary | None] = lambda session: None
         self.loses = loses
         self._listeners = {socket.create_server(("127.0.0.1", 0)): server for server in servers.split(",")}
@@ -126,7 +129,11 @@ class Link:
     def _note(self, frame: bytes) -> None:
         xid, type = HEADER.unpack_from(frame)
         if type not in HOUSEKEEPING:
-            exchange = self._waiting[xid] = Exchange(self._number, type, frame[HEADER.size :], not self._relay.spared)
+            spared = list(self._relay.spared)
+            candidate = not spared and not self._relay.is_over
+            exchange = self._waiting[xid] = Exchange(self._number, type, frame[HEADER.size :], candidate)
+            if spared:
+                exchange.background = self._relay.besides(spared, self._session)
             self._relay.log.append(exchange)
             if exchange.candidate and self._relay.loses(exchange):
                 self._doomed = exchange

@@ -29,6 +29,10 @@ HOW_PATHS_MATCH = (
     "A path must be the whole one that the server gets: with the client's chroot, and for a sequential node without "
     "its number, as in '/app/jobs/job-'."
 )
+NAME_THE_PATH = (
+    "A client's watches make such requests by themselves, so it may not be the one that you meant. Give the path."
+)
+NOT_AN_ADDRESS = "If a client has raised this, give it .hosts, as in KazooClient(zookeeper.hosts)"
 
 STARTED: WeakSet[Servers] = WeakSet()
 """For the plugin, which asks them after each test for faults that have not happened."""
@@ -113,6 +117,8 @@ class Servers(LosesAnswers):
         """Close the connections of all clients, or of one, and let them not connect again until `heal`."""
         id = self._session(session)
         with self._fault("cut_off", session=id) as control:
+            if control.switches.all_cut_off or id in control.switches.cut_off:
+                raise FaultError(f"{'all clients are' if id is EVERY else 'that client is'} cut off already")
             control.cut_off(id)
 
     def heal(self, session: object = EVERY) -> None:
@@ -120,6 +126,11 @@ class Servers(LosesAnswers):
         id = last_session_of(session) if is_client(session) else session
         with self._fault("heal", session=id) as control:
             if id is EVERY:
+                if not (control.sides or control.switches.all_cut_off or control.switches.cut_off) and self._absent():
+                    raise FaultError(
+                        f"there is nothing to heal: it ends only cut_off and partition, and {self._absent()}. "
+                        "Use restart or resume"
+                    )
                 control.heal()
             else:
                 control.let_in(id)
@@ -128,7 +139,8 @@ class Servers(LosesAnswers):
         """Carry out the next request, and close its connection in place of the answer. Each call loses one answer.
 
         With a path, or an operation such as "create" or "set", the next such request is meant. If none comes, the test
-        fails at its end; without pytest, `reset` or `close` raises FaultError.
+        fails at its end; without pytest, `reset` or `close` raises FaultError. So it does if no path is given and the
+        request sets a watch, because a client makes such requests by itself.
         """
         with self._fault("lose_next_answer", *(given for given in (path, operation) if given is not None)) as control:
             control.lose_next_answer(path, operation)
@@ -140,7 +152,25 @@ class Servers(LosesAnswers):
         Nodes whose time to live is over are deleted, and so are empty containers.
         """
         with self._fault("advance_time", seconds) as control:
-            return control.advance_time(seconds)
+            advanced = control.advance_time(seconds)
+        for id in control.given_up:
+            line = f"{'':12} FAULT has waited in vain for the client of session {hexadecimal(id)}: it counts as gone"
+            self._done.append((self._processes.log.stat().st_size, line))
+        return advanced
+
+    def _absent(self) -> str:
+        """The servers that are down or paused, in words."""
+        away = {sid: it for sid, it in self._processes.children.items() if it.paused or not it.runs}
+        return ", ".join(f"server {sid} is {'paused' if it.runs else 'down'}" for sid, it in away.items())
+
+    def _demand_effect(self, fault: str, server: int) -> None:
+        """Refuse a fault that would leave a server as it is: a test that passes then has tested nothing."""
+        child = self._control.children[server]
+        if not child.runs:
+            raise FaultError(f"server {server} is down: nothing to {fault}. Restart it first")
+        if (fault, child.paused) in (("pause", True), ("resume", False)):
+            state = "paused already" if child.paused else "not paused"
+            raise FaultError(f"server {server} is {state}: nothing to {fault}")
 
     def _fault(self, name: str, *given: object, session: object = EVERY) -> Noted:
         """Around a fault: note it for the log."""
@@ -172,11 +202,20 @@ class Servers(LosesAnswers):
         return id
 
     def _unused_faults(self) -> str:
-        """Take back the losses that still wait for their request, and say so. Empty if there is none."""
-        if self.closed or os.getpid() != self._processes.owner or not (unused := self._faults.withdraw_losses()):
+        """Say which losses have hit no request, or perhaps the wrong one, and take them back. Empty if none has."""
+        if self.closed or os.getpid() != self._processes.owner:
             return ""
+        unaimed = [
+            f"lose_next_answer has lost the answer to {operation} {path}, which sets a watch.\n{NAME_THE_PATH}"
+            for _, operation, path in self._faults.take_unaimed()
+        ]
+        if not (unused := self._faults.withdraw_losses()):
+            return "\n".join(unaimed)
         calls = [f"lose_next_answer({', '.join(repr(each) for each in loss if each)})" for loss in unused]
-        lines = [f"{', '.join(calls)} has lost no answer: no such request came, so that fault was not tested."]
+        lines = [
+            *unaimed,
+            f"{', '.join(calls)} has lost no answer: no such request came, so that fault was not tested.",
+        ]
         if passed := self._faults.passed_requests():
             lines += ["Among the requests that came:", *(f"    {request}" for request in passed)]
         return "\n".join([*lines, HOW_PATHS_MATCH] if any(path for path, _ in unused) else lines)

@@ -39,10 +39,14 @@ def settings_of(given: Mapping[str, object] | None, named: Mapping[str, object])
         raise TypeError(
             f"{given!r} is not a set of settings; write them as in zoo.cfg, by name or in a dict: "
             'tickTime=500, or {"jute.maxbuffer": 4_000_000}'
+            + f". For {given} servers, write ensemble(size={given})"
+            * isinstance(given, int)
         )
     settings = dict(DEFAULTS)
     for written, value in {**(given or {}), **named}.items():
         key = str(written).removeprefix("zookeeper.")
+        if key == "size":
+            raise ValueError(f"server() starts one server; for several, write ensemble(size={value})")
         if key in OURS or key.startswith("server."):
             raise ValueError(
                 f"{key} cannot be set: a server for tests chooses its ports and its folder itself. "

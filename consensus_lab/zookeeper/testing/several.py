@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from consensus_lab.zookeeper.serve.faults.arguments import server_of
+from consensus_lab.zookeeper.serve.faults.arguments import FaultError, server_of, sides_of
 from consensus_lab.zookeeper.testing.ports import HOST
-from consensus_lab.zookeeper.testing.servers import Servers
+from consensus_lab.zookeeper.testing.servers import NOT_AN_ADDRESS, Servers
 
 __tracebackhide__ = True
 
@@ -41,30 +41,34 @@ class Ensemble(Servers):
     def kill(self, server: int | str) -> None:
         """End a server at once, as kill -9 does. Its data stays for `restart`."""
         server = self._number(server)
+        self._demand_effect("kill", server)
         with self._fault("kill", server) as control:
             control.kill(server)
 
     def stop(self, server: int | str) -> None:
         """Shut a server down cleanly. Its data stays for `restart`."""
         server = self._number(server)
+        self._demand_effect("stop", server)
         with self._fault("stop", server) as control:
             control.stop(server)
 
     def restart(self, server: int | str) -> None:
         """Start a server again on the same ports, with its data. If it runs, it is shut down first."""
-        server = self._number(server)
+        server = self._to_bring_back("restart", server)
         with self._fault("restart", server) as control:
             control.restart(server)
 
     def pause(self, server: int | str) -> None:
         """Freeze a server, as a long garbage collection would: its connections stay open, but it does not answer."""
         server = self._number(server)
+        self._demand_effect("pause", server)
         with self._fault("pause", server) as control:
             control.pause(server)
 
     def resume(self, server: int | str) -> None:
         """Let a server go on after `pause`."""
-        server = self._number(server)
+        server = self._to_bring_back("resume", server)
+        self._demand_effect("resume", server)
         with self._fault("resume", server) as control:
             control.resume(server)
 
@@ -74,9 +78,21 @@ class Ensemble(Servers):
         `partition([1], [2, 3])` names both sides. The servers that are not named form one more side, so
         `partition(zookeeper.leader)` cuts off the leader.
         """
+        if sides == ("/",):  # a client takes this object for a text, and looks for its chroot
+            raise FaultError(f"'/' is not the number of a server. {NOT_AN_ADDRESS}")
         sides = tuple(self._number(side) if isinstance(side, str) else side for side in sides)
         with self._fault("partition", *sides) as control:
-            control.partition(*sides)
+            groups = sides_of(sides, self.servers)
+            if sorted(groups) == sorted(control.sides):
+                raise FaultError("the partition has these sides already")
+            control.partition(*groups)
+
+    def _to_bring_back(self, call: str, server: object) -> int:
+        """After `kill("leader")` the word means another server, and the old leader would stay away unnoticed."""
+        if server == "leader" and (absent := self._absent()):
+            sid = next(sid for sid, it in self._processes.children.items() if it.paused or not it.runs)
+            raise FaultError(f'"leader" is the server that leads now, and {absent}. Give a number, as in {call}({sid})')
+        return self._number(server)
 
     def _number(self, server: object) -> int:
         """The number of a server, which may be given as "leader"."""

@@ -3,35 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextvars
 import gc
 import inspect
 import subprocess
 import sys
-import sysconfig
 import threading
 import traceback
-from collections.abc import Awaitable, Callable, Collection, Iterable
+from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
-from pathlib import Path
 from traceback import FrameSummary
 from types import FrameType
 from typing import Any
 
 from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, of_user, place_of
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
 Test = Callable[[str], object]
 """Takes the addresses of the servers. It may be an `async def`."""
 
-OURS = str(Path(__file__).parents[2])
-LIBRARIES = (
-    *(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib")),
-    OURS,
-    "<frozen",
-)
-"""Where code lies that the user did not write."""
+Caller = tuple[int, "asyncio.Task[Any] | None"]
+"""The id of a thread, and the task that runs in it."""
 
 NO_REQUESTS = ("start", "_retry", "_session_callback", "_make_state_change")
 """Functions of kazoo's client in which a thread can be for long without a request of its own."""
@@ -47,6 +42,9 @@ class UserRun:
         self.error: BaseException | None = None
         self.hung = False
         self.frames: list[FrameSummary] = []  # the user's lines at which it failed or hangs
+        self.others: dict[str, FrameSummary] = {}  # if it hangs: where its other threads were, by their names
+        self.blockers: list[str] = []  # those of them that Python waits for when it exits
+        self._older = set(threading.enumerate())
         self._task: asyncio.Task[Any] | None = None
         self._awaited: object = None
         self._raised: BaseException | None = None
@@ -65,14 +63,15 @@ class UserRun:
         self.hung = self._thread.is_alive()
         if self.hung:
             self.frames = self._stack()
+            self.others = {it.name: place for it, place in busy(self._older).items() if it is not self._thread}
         elif self._raised is not None:
             self.error = self._raised
-            self.frames = _of_user(traceback.extract_tb(innermost(self.error).__traceback__))
+            self.frames = of_user(traceback.extract_tb(innermost(self.error).__traceback__))
 
     def where(self, session: int) -> FrameSummary | None:
         """The user's line that waits for an answer in this session. None if several may, or none: a guess misleads."""
         tops = sys._current_frames()
-        stacks = [_of_user(traceback.extract_stack(top)) for top in tops.values() if _calls_kazoo(top, session)]
+        stacks = [[place_of(top)] for top in tops.values() if _calls_kazoo(top, session)]
         if not stacks and self._task is not None:
             stacks = self._tasks_that_ask(self._task)
         elif not stacks and (top := tops.get(self._thread.ident or 0)):  # it may wait for a program that it has started
@@ -80,14 +79,24 @@ class UserRun:
             stacks = [self._stack()] if waits else []
         return stacks[0][-1] if len(stacks) == 1 and stacks[0] else None
 
+    def besides(self, callers: Collection[Caller], session: int) -> list[FrameSummary]:
+        """The lines at which threads and tasks other than these wait for an answer. Other processes are not seen."""
+        threads, tasks = {thread for thread, _ in callers}, {task for _, task in callers if task}
+        tops = [top for thread, top in sys._current_frames().items() if thread not in threads]
+        found = [place_of(top) for top in tops if _calls_kazoo(top, session)]
+        if self._task is not None and tasks and not any(map(_may_ask, tasks)):
+            asking = filter(_may_ask, asyncio.all_tasks(self._task.get_loop()) - tasks)
+            found += [frame for task in asking for frame in of_user(_chain(task.get_coro()))[-1:]]
+        return found
+
     def _tasks_that_ask(self, main: asyncio.Task[Any]) -> list[list[FrameSummary]]:
         """The user's frames of each task that waits in our client. Of a test without further tasks, its own."""
         chains = [_chain(task.get_coro()) for task in asyncio.all_tasks(main.get_loop()) if task is not main]
-        chains = [chain for chain in chains if _of_user(chain)]
+        chains = [chain for chain in chains if of_user(chain)]
         if not chains:
             return [self._stack()]
         chains.append(_chain(self._awaited))
-        return [_of_user(chain) for chain in chains if any(frame.filename.startswith(OURS) for frame in chain)]
+        return [of_user(chain) for chain in chains if any(frame.filename.startswith(OURS) for frame in chain)]
 
     def clean_up(self, ports: Collection[int], clients_left: bool, spared: Collection[object]) -> None:
         """Cancel a coroutine that hangs, and stop kazoo's clients of these ports, which wakes most calls that hang."""
@@ -101,6 +110,10 @@ class UserRun:
             stopping.join(STOPPING)
         if self._thread.is_alive():
             self._thread.join(ENDING)
+        if self.failed:
+            abandon(self._older)
+        if self.hung:
+            self.blockers = [thread.name for thread in busy(self._older) if not thread.daemon]
 
     def _call(self, test: Test, hosts: str) -> None:
         try:
@@ -122,8 +135,20 @@ class UserRun:
     def _stack(self) -> list[FrameSummary]:
         """A coroutine that waits is on no thread's stack: its frames are found by following what it awaits."""
         top = sys._current_frames().get(self._thread.ident or 0)
-        frames = _of_user(traceback.extract_stack(top)) if top else []
-        return max(frames, _of_user(_chain(self._awaited)), key=len)
+        frames = of_user(traceback.extract_stack(top)) if top else []
+        return max(frames, of_user(_chain(self._awaited)), key=len)
+
+
+def caller() -> Caller:
+    with suppress(RuntimeError):  # no event loop runs
+        return threading.get_ident(), asyncio.current_task()
+    return threading.get_ident(), None
+
+
+def _may_ask(task: asyncio.Task[Any]) -> bool:
+    """Whether a task runs, or waits for an answer of our client."""
+    running = getattr(task.get_coro(), "cr_running", False)
+    return running or type(getattr(task, "_fut_waiter", None)).__name__ == "Answer"
 
 
 def _chain(awaited: object) -> list[FrameSummary]:
@@ -136,9 +161,14 @@ def _chain(awaited: object) -> list[FrameSummary]:
 
 
 def _calls_kazoo(top: FrameType, session: int) -> bool:
-    """Whether a thread is inside a method of the kazoo client with this session, or of one of its transactions."""
-    for frame, _ in traceback.walk_stack(top):
+    """Whether a thread is inside a method of the kazoo client with this session, or of one of its transactions.
+
+    One that has come there through an inner function is kazoo's own, and goes on with another thread's `ensure_path`.
+    """
+    for frame, _ in reversed(list(traceback.walk_stack(top))):
         if frame.f_globals.get("__name__") == "kazoo.client" and frame.f_code.co_name not in NO_REQUESTS:
+            if "<locals>" in frame.f_code.co_qualname:
+                return False
             owner = frame.f_locals.get("self")
             if getattr(getattr(owner, "client", owner), "_session_id", None) == session:
                 return True
@@ -150,10 +180,6 @@ def innermost(error: BaseException) -> BaseException:
     return innermost(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error
 
 
-def _of_user(frames: Iterable[FrameSummary]) -> list[FrameSummary]:
-    return [f for f in frames if not f.filename.startswith(LIBRARIES) and "site-packages" not in f.filename]
-
-
 def kazoo_clients() -> list[Any]:
     """All in this process."""
     kazoo = sys.modules.get("kazoo.client")
@@ -162,8 +188,13 @@ def kazoo_clients() -> list[Any]:
 
 def _stop_kazoo(ports: Collection[int], spared: Collection[object]) -> None:
     """A kazoo client that nobody stops calls its servers for ever, and logs each attempt into later runs and tests."""
+    clients = []
     for client in kazoo_clients():
-        with suppress(Exception):  # the user's thread may be closing it, too
+        with suppress(Exception):  # the user's thread may still be making it
             if client not in spared and any(host == "127.0.0.1" and port in ports for host, port in client.hosts):
-                client.stop()
-                client.close()
+                clients.append(client)
+                atexit.unregister(client.handler.stop)  # it would wait for a watcher that hangs
+    for client in clients:
+        with suppress(Exception):  # the user's thread may be closing it, too
+            client.stop()
+            client.close()

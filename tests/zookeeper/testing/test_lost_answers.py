@@ -151,6 +151,40 @@ def test_an_allowed_error_is_no_failure_but_is_told(zookeeper):
     assert str(tried) == "Requests: 4. Tried: 2. Failed: 0.\nEnded early with an allowed error: 1."
 
 
+def test_a_pass_in_which_every_run_ended_early_is_a_warning(zookeeper):
+    async def test(hosts):
+        async with connect(hosts) as zk:  # the run that loses the answer to the close comes after all checks
+            assert await zk.create("/a")
+
+    with pytest.warns(NotTriedWarning, match="No check has run after a lost answer"):
+        zookeeper.lose_each_answer(test, allow=ConnectionLoss)
+
+
+@pytest.mark.parametrize("kind", ["thread", "task"])
+def test_what_the_program_asks_while_the_test_is_undisturbed_is_a_warning(zookeeper, kind):
+    def thread(hosts):
+        client, read = kazoo(hosts), threading.Event()
+        client.retry(client.exists, "/a", lambda event: client.get("/a") and read.set())
+        with zookeeper.undisturbed():
+            client.ensure_path("/b/c/d/e")  # kazoo's own thread sends most of these requests
+            client.create("/a")
+            read.wait()
+
+    async def task(hosts):
+        async def work():
+            await zk.get("/a")
+
+        async with connect(hosts) as zk:
+            await again(zk.exists, "/a")
+            with zookeeper.undisturbed():
+                await asyncio.gather(zk.create("/a"))
+                await asyncio.create_task(work())
+
+    with pytest.warns(NotTriedWarning, match=r'(?s)under undisturbed.*get\("/a"\).*zookeeper.hosts') as warned:
+        zookeeper.lose_each_answer({"thread": thread, "task": task}[kind], only=1)
+    assert len(str(warned[0].message).splitlines()) == 4, "one line is named"
+
+
 def test_one_case_alone_comes_with_the_whole_traceback(zookeeper):
     error = failure(zookeeper, orders_twice, only=2)
     assert error.__cause__ is error.tried.cases[0].error is not None
@@ -312,6 +346,7 @@ def test_the_report_is_in_the_users_language(zookeeper, monkeypatch):
         ({"only": 5}, "the numbers 1 to 4"),
         ({"only": []}, "the numbers 1 to 4"),
         ({"allow": "ConnectionLoss"}, "such as allow=ConnectionLoss"),
+        ({"allow": Exception}, "would let a failed assertion pass"),
         ({"time_limit": None}, "such as time_limit=60"),
     ],
 )

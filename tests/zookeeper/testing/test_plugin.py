@@ -1,6 +1,7 @@
 """Real runs of pytest in a user's project: with workers, with a failure, unused, and killed."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -40,7 +41,10 @@ class Project:
 
     def run(self, *command: str) -> str:
         with self.start(*command) as process:
-            return process.communicate(timeout=PATIENCE)[0]
+            try:
+                return process.communicate(timeout=PATIENCE)[0]
+            finally:
+                process.kill()
 
     def folders_left(self) -> list[Path]:
         return list(self.temporary.glob("consensus-lab-*"))
@@ -91,6 +95,43 @@ def test_fails(zookeeper):
 def test_wrong_marker(zookeeper):
     pass
 
+@pytest.mark.zookeeper(size=5)
+def test_size_of_one(zookeeper):
+    pass
+
+def test_hangs(zookeeper, monkeypatch):
+    from concurrent.futures import ThreadPoolExecutor
+    from threading import Barrier, Event, Thread
+    from kazoo.client import KazooClient
+
+    stuck, never, later, join = Barrier(4), Event(), Event(), Thread.join
+
+    def wait(event):
+        stuck.wait(), event.wait()
+
+    def join_until_it_hangs(thread, timeout=None):
+        while timeout == 77 and thread.is_alive() and stuck.n_waiting < 3:
+            join(thread, 0.005)
+        return stuck.wait() if timeout == 77 and thread.is_alive() else join(thread, timeout)
+
+    def run(hosts):
+        zk = KazooClient(hosts, timeout=120)
+        zk.start(120)
+        asked = zk.exists_async("/a")
+        if asked.wait() and asked.exception:
+            asked.rawlink(lambda _: wait(never))
+            Thread(target=wait, args=[later], name="mine", daemon=False).start()
+            with ThreadPoolExecutor(thread_name_prefix="pool") as pool:
+                pool.submit(wait, never).result()
+
+    monkeypatch.setattr(Thread, "join", join_until_it_hangs)
+    for limit in "STOPPING", "ENDING":
+        monkeypatch.setattr(f"consensus_lab.zookeeper.testing.user_run.{limit}", 0.01)
+    try:
+        zookeeper.lose_each_answer(run, time_limit=77)
+    finally:
+        later.set()
+
 def test_unused(zookeeper):
     zookeeper.lose_next_answer("/never")
     zookeeper.pause()
@@ -134,7 +175,10 @@ def test_only_a_failure_shows_the_faults_and_the_log(project):
     assert '@pytest.fixture(scope="module")\n    def shared():' in before
     assert "lose_next_answer('/never') has lost no answer" in section
     assert "the marker zookeeper has no effect on shared" in section
-    assert shown.splitlines()[-1].startswith("3 failed, 2 passed, 2 errors in "), shown
+    assert "size=5 has no effect on the fixture zookeeper" in before
+    assert re.search(r"thread pool_0 .*\nE +test_it.py:\d+: stuck.wait\(\), event.wait\(\)", shown), shown
+    assert re.search(r"Python cannot exit .*: mine\.", shown), "the pool and kazoo's handler do not keep it"
+    assert shown.splitlines()[-1].startswith("4 failed, 2 passed, 3 errors in "), shown
 
 
 def test_a_run_that_does_not_use_it_imports_nearly_nothing_and_keeps_its_own_fixture(project):

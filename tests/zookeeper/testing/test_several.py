@@ -2,8 +2,10 @@
 
 import threading
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
+from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
 from consensus_lab.zookeeper.testing import FaultError
@@ -80,6 +82,10 @@ def test_the_others_have_a_leader_when_a_fault_returns(three):
         assert len(three.followers) == 1
         assert "Mode: leader" in ask(three, three.leader, "srvr")
         assert three.leader != old
+        if fault == three.pause:
+            for call in three.resume, three.restart:
+                with pytest.raises(FaultError, match=rf"leads now.*{old} is paused.*{call.__name__}\({old}\)"):
+                    call("leader")
         undo(old)
         assert old in three.followers
     three.reset()  # at the beginning of an epoch, which has no transaction yet
@@ -92,6 +98,15 @@ def test_without_a_quorum_leader_says_why_and_a_reset_brings_all_back(three):
     three.kill(1)
     three.pause(2)
     three.partition([1, 2], [3])
+    for call, sentence in (
+        (lambda: three.kill(1), "server 1 is down: nothing to kill"),
+        (lambda: three.stop(1), "server 1 is down: nothing to stop"),
+        (lambda: three.pause(2), "server 2 is paused already: nothing to pause"),
+        (lambda: three.resume(3), "server 3 is not paused: nothing to resume"),
+        (lambda: three.partition(3), "has these sides already"),
+    ):
+        with pytest.raises(FaultError, match=sentence):
+            call()
     why = r"no quorum: server 1 is down, server 2 is paused, the partition has the sides \[1, 2\] and \[3\]"
     with pytest.raises(FaultError, match=why):
         _ = three.leader
@@ -105,6 +120,12 @@ def test_a_wrong_server_gets_a_sentence(three):
     for call in (three.kill, three.host_of):
         with pytest.raises(FaultError, match="0 is not the number of a server; there are 1, 2, 3"):
             call(0)
+    with pytest.raises(FaultError, match=r"give it \.hosts"):
+        KazooClient(three)
+    with pytest.raises(FaultError, match=r"a client is not a server.*cut_off"):
+        three.partition(SimpleNamespace(client_id=None))
+    with pytest.raises(FaultError, match="1 is a server, and not a session"):
+        three.heal(1)
 
 
 @pytest.mark.soak  # it starts three more servers, whose tick is too short for a busy machine

@@ -5,15 +5,19 @@ import multiprocessing
 import re
 import socket
 import threading
+from functools import partialmethod
 from unittest import mock
 
 import pytest
-from kazoo.client import KazooState
+from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import ConnectionLoss
+from kazoo.handlers.threading import SequentialThreadingHandler
+from kazoo.retry import KazooRetry
 
 from consensus_lab.zookeeper.client import CreateMode
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.configuration.properties import parse_properties
+from consensus_lab.zookeeper.serve.faults import control, looking
 from consensus_lab.zookeeper.serve.monitoring.four_letter import WORDS
 from consensus_lab.zookeeper.testing import FaultError, ensemble, server
 from consensus_lab.zookeeper.testing.ports import Ports
@@ -147,6 +151,60 @@ def test_a_fault_that_hits_nothing_is_an_error(zookeeper):
         zookeeper.reset()
 
 
+def test_a_call_that_can_do_nothing_says_what_to_write(zookeeper):
+    with pytest.raises(FaultError, match="server 1 is not paused: nothing to resume"):
+        zookeeper.resume()
+    with pytest.raises(FaultError, match="operation='create'"):
+        zookeeper.lose_next_answer("create")
+    with pytest.raises(AttributeError, match="use the fixture zookeeper_ensemble"):
+        _ = zookeeper.leader
+    with pytest.raises(AttributeError, match=r"give it \.hosts"):
+        KazooClient(zookeeper)
+    zookeeper.pause()
+    with pytest.raises(FaultError, match=r"nothing to heal.*server 1 is paused"):
+        zookeeper.heal()
+    zookeeper.cut_off()
+    with pytest.raises(FaultError, match="cut off already"):
+        zookeeper.cut_off()
+
+
+def test_a_loss_without_a_path_that_hits_a_watch_is_an_error(zookeeper):
+    with kazoo(zookeeper.hosts) as client:
+        for path, watch in ("/aimed", print), (None, None), (None, print):
+            zookeeper.lose_next_answer(path)
+            client.retry(client.exists, path or "/config", watch)
+    with pytest.raises(FaultError, match=r"^[^\n]* to exists /config, which sets a watch[^\n]*\n[^\n]*path[^\n]*$"):
+        zookeeper.reset()
+
+
+@pytest.mark.parametrize("away", [0, 60])
+def test_a_client_that_was_kept_away_for_long_gets_longer_to_come_back(zookeeper, monkeypatch, away):
+    """Its pause between two attempts has grown meanwhile. Here it lasts until the fault has looked for it twice."""
+    clock, may_return = [0], threading.Event()
+
+    def pause(seconds):
+        may_return.wait(PATIENCE)
+
+    def looks(seconds):
+        for number, _ in enumerate(looking.looks(seconds)):
+            yield may_return.set() if number else None
+
+    monkeypatch.setattr(KazooRetry, "__init__", partialmethod(KazooRetry.__init__, sleep_func=pause))
+    monkeypatch.setattr(SequentialThreadingHandler, "sleep_func", staticmethod(pause))
+    with kazoo(zookeeper.hosts) as client:
+        id = client.client_id[0]
+        monkeypatch.setattr(control, "monotonic", lambda: clock[0])
+        zookeeper.cut_off(client)
+        clock[0] += away
+        zookeeper.heal()
+        monkeypatch.setattr(control, "RETURN_WITHIN", 0)
+        monkeypatch.setattr(control, "looks", looks)
+        expired = zookeeper.advance_time(10 * PATIENCE).sessions
+        may_return.set()
+    assert expired == ([] if away else [id])
+    assert (f"waited in vain for the client of session {id:#x}" in zookeeper.log) == (not away)
+
+
 def test_an_answer_is_lost_and_its_request_is_done(zookeeper):
     with kazoo(zookeeper.hosts) as client:
         zookeeper.lose_next_answer("/job", "create")
@@ -249,6 +307,12 @@ def test_wrong_settings_get_a_sentence_and_leave_nothing(start, sentence, tmp_pa
         start()
     assert sentence in str(raised.value)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_size_in_the_wrong_place_is_told_where_it_belongs():
+    for start in (lambda: server(size=5)), (lambda: ensemble(5)):
+        with pytest.raises((ValueError, TypeError), match=r"ensemble\(size=5\)"):
+            start()
 
 
 def test_a_refused_fault_is_not_in_the_log(zookeeper):

@@ -39,6 +39,8 @@ def server_of(given: object, servers: Collection[int]) -> int:
     """The number of a server."""
     if isinstance(given, int) and not isinstance(given, bool) and given in servers:
         return given
+    if hasattr(given, "client_id") or isinstance(given, SessionInfo):
+        raise FaultError("a client is not a server: to keep it from the servers, use cut_off")
     raise FaultError(f"{given!r} is not the number of a server; there are {', '.join(map(str, servers))}")
 
 
@@ -69,14 +71,19 @@ def path_of(given: object) -> str | None:
     """The path of a node, or None for any."""
     if given is None or (isinstance(given, str) and given.startswith("/")):
         return given if given is None else given.rstrip("/") or "/"
-    raise FaultError(f"{given!r} is not the path of a node: that begins with a slash, as in '/counter'")
+    advice = f". An operation comes second, or by name: operation={given!r}" * bool(_operation_named(given))
+    raise FaultError(f"{given!r} is not the path of a node: that begins with a slash, as in '/counter'{advice}")
 
 
 def operation_of(given: object) -> str | None:
     """One of OPERATIONS, or None for any."""
     if given is None:
         return None
-    names = {name.replace("_", ""): name for name in OPERATIONS} | OTHER_NAMES
-    if (name := names.get(str(given).lower().replace("_", ""))) is None:
+    if (name := _operation_named(given)) is None:
         raise FaultError(f"{given!r} is not an operation; use one of {', '.join(OPERATIONS)}")
     return name
+
+
+def _operation_named(given: object) -> str | None:
+    names = {name.replace("_", ""): name for name in OPERATIONS} | OTHER_NAMES
+    return names.get(str(given).lower().replace("_", ""))

@@ -26,6 +26,8 @@ NAMES = {OpCode[kind]: name for name, kinds in OPERATIONS.items() for kind in ki
 UNCOUNTED = {OpCode.ping, OpCode.auth, OpCode.sasl, OpCode.set_watches, OpCode.set_watches2, OpCode.close_session}
 """Requests that keep up a connection or end it. The client's library sends them, and not the user's program."""
 COUNTED = {kind: NAMES.get(kind, kind.name) for kind in OpCode if kind not in UNCOUNTED}
+MAY_WATCH = {OpCode.get_data, OpCode.exists, OpCode.get_children, OpCode.get_children2}
+"""Requests whose last byte says whether they set a watch."""
 MOST_NOTED = 8  # requests that have passed, and clients that are ahead
 GIVES_UP = 2 / 3
 """The part of its timeout after which a client takes a silent server for dead. It pings twice as often."""
@@ -37,6 +39,7 @@ class ClientFaults:
     def __init__(self) -> None:
         self.switches = Switches()
         self.lost: list[LostAnswer] = []
+        self.unaimed: list[LostAnswer] = []  # requests that set a watch, and were hit by a loss without a path
         self.passed: dict[str, None] = {}  # the first requests that no waiting loss was meant for
         self.ahead: dict[int, int] = {}  # by session: the zxid of a client that has seen more than this server
         self.is_paused = False
@@ -84,7 +87,10 @@ class ClientFaults:
             if any(operation in (None, name) and path in (None, named) for name, named in parts):
                 with suppress(OSError):  # another server was first
                     os.unlink(token)
-                    return LostAnswer(session, *parts[0])
+                    lost = LostAnswer(session, *parts[0])
+                    if path is None and type in MAY_WATCH and body.endswith(b"\1"):
+                        self.unaimed.append(lost)
+                    return lost
         if len(self.passed) < MOST_NOTED:
             self.passed[" ".join(parts[0]).strip()] = None
         return None

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
+from time import monotonic
 from typing import Any
 
 from consensus_lab.zookeeper.serve.faults import arguments
@@ -30,6 +31,9 @@ from consensus_lab.zookeeper.serve.faults.reports import (
 __all__ = ["Advanced", "Control", "FaultError"]
 
 IMPATIENCE = (1, 2, 4, 8)  # seconds after which servers that do not serve begin anew
+BACKOFF, LONGEST_PAUSE = 3, 60.0
+"""kazoo about doubles its pause after each vain attempt to connect. So the pause can last this many times as long as
+the client has been kept away, and at most these seconds."""
 EVERY = object()
 """All clients. None cannot mean that: it is the `client_id` of a kazoo client that is not connected."""
 
@@ -45,7 +49,10 @@ class Control(Looking):
         super().__init__(children)
         self.switches = Switches()  # those that are the same for all servers
         self._hurried = hurried
-        self._expected: set[int] = set()  # the sessions whose clients a fault may have sent away
+        self._expected: dict[int, float] = {}  # the sessions whose clients a fault may have sent away, and when
+        self._due: dict[int, float] = {}  # by session: when its client will have tried again, after a long fault
+        self.given_up: list[int] = []  # the sessions whose clients the last wait has expected in vain
+        self._unaimed: list[LostAnswer] = []
         self._tokens = (folder / f"answer-to-lose-{number}" for number in count(1))
         self._lost: list[LostAnswer] = []
         self._lock = threading.RLock()
@@ -68,9 +75,21 @@ class Control(Looking):
     def lost_answers(self) -> list[LostAnswer]:
         """The requests whose answers `lose_next_answer` has lost so far."""
         with self._lock:
-            taken = self._ask_all("take_lost", paused=True).values()
-            self._lost += [LostAnswer(*told) for lost in taken for told in lost]
+            self._lost += self._take("take_lost")
+            if self._lost:
+                self._unaimed += self._take("take_unaimed")
             return list(self._lost)
+
+    def take_unaimed(self) -> list[LostAnswer]:
+        """The requests that set a watch and were hit by a loss without a path. Each is told once."""
+        with self._lock:
+            if self.switches.losses:
+                self.lost_answers()
+            unaimed, self._unaimed = self._unaimed, []
+            return unaimed
+
+    def _take(self, order: str) -> list[LostAnswer]:
+        return [LostAnswer(*told) for taken in self._ask_all(order, paused=True).values() for told in taken]
 
     def waiting_losses(self) -> list[tuple[str, str | None, str | None]]:
         """The calls of `lose_next_answer` whose request has not come yet, as in `Switches`."""
@@ -127,7 +146,13 @@ class Control(Looking):
 
     def expect_clients_back(self) -> None:
         """Before a fault: note who is connected. A server that is killed cannot tell whom it has dropped."""
-        self._expected |= {id for told in self._ask_all("connections", paused=True).values() for id in told[0]}
+        for connected, _, _ in self._ask_all("connections", paused=True).values():
+            self._expected |= dict.fromkeys(connected, monotonic())
+
+    def _end_absence(self) -> None:
+        """After clients can connect again: the longer they were kept away, the later they will find out."""
+        now = monotonic()
+        self._due = {id: now + BACKOFF * (now - since) for id, since in self._expected.items()}
 
     def lose_next_answer(self, path: object = None, operation: object = None) -> None:
         """Carry out the next request, and close its connection in place of the answer. Each call loses one answer.
@@ -169,15 +194,18 @@ class Control(Looking):
         If one session is `awaited`, the others do not.
         """
         alive: set[int] = set()
-        for _ in looks(RETURN_WITHIN):
+        now = monotonic()
+        longer = max([0.0, *(self._due.get(id, now) - now for id in self._expected)])
+        for _ in looks(RETURN_WITHIN + min(longer, LONGEST_PAUSE)):
             ids = {each.id for each in self._known_sessions() if awaited in (None, each.id)}
             ids = set() if self.switches.all_cut_off else ids - set(self.switches.cut_off)
             told = self._ask_all("connections", paused=True).values()
             alive = {id for _, living, _ in told for id in living}
-            returning = self._expected | {id for _, _, dropped in told for id in dropped}
-            if not (returning & ids) - alive:
+            returning = self._expected.keys() | {id for _, _, dropped in told for id in dropped}
+            self.given_up = sorted((returning & ids) - alive)
+            if not self.given_up:
                 break
-        self._expected -= ids
+        self._expected = {id: since for id, since in self._expected.items() if id not in ids}
         return sorted(alive)
 
     def _sweep(self) -> set[str]:
@@ -224,15 +252,19 @@ class Control(Looking):
         with self._lock:
             self.join()
             self.switch(cut_off=(), all_cut_off=False)
+            self._end_absence()
 
     def let_in(self, session: object) -> None:
         """Let one client that was cut off by its session connect again. The session may have ended meanwhile."""
         is_path = isinstance(session, str) and session.startswith("/")
         id = self.id_of(session) if is_path else arguments.session_of(session)
         with self._lock:
+            if id in self.children and id not in self.switches.cut_off:
+                raise FaultError(f"{id} is a server, and not a session; heal without an argument ends a partition")
             if self.switches.all_cut_off or id not in self.switches.cut_off:
                 raise FaultError(f"session {hexadecimal(id)} was not cut off alone; heal without a session ends all")
             self.switch(cut_off=[other for other in self.switches.cut_off if other != id])
+            self._end_absence()
 
     def start(self, server: object) -> None:
         """Start a server that is down, or continue one that is paused."""
@@ -241,6 +273,7 @@ class Control(Looking):
             child.resume()
             child.start()
             child.ask("state")
+        self._end_absence()
 
     def resume(self, server: object) -> None:
         """Continue a server that is paused."""
@@ -276,6 +309,7 @@ class Control(Looking):
             child.stop()
             child.start()
             child.ask("state")
+        self._end_absence()
 
     def clear(self) -> None:
         """End all faults, and set the clock back. Servers that are down stay down, and nothing is waited for."""
@@ -287,7 +321,9 @@ class Control(Looking):
                 child.resume()
             self.lost_answers()
             self._lost.clear()
+            self._unaimed.clear()
             self._expected.clear()
+            self._due.clear()
 
     def switch(self, **changes: Any) -> None:
         """Change some switches, and tell each server how all of them stand."""

@@ -12,7 +12,7 @@ from typing import ClassVar
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control
 from consensus_lab.zookeeper.serve.faults.reports import SERVING, State, hexadecimal
-from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, TypedFaults
+from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, TypedFaults
 from consensus_lab.zookeeper.serve.local_ensemble import WORDS, Lines, LocalEnsemble, ServerProcess
 
 PATIENCE = 30.0  # seconds for a typed fault: enough to find out that a leader is silent, and to elect another
@@ -81,6 +81,7 @@ class FaultyEnsemble(LocalEnsemble):
         self.control.patience = PATIENCE
         self.control.switch(leftovers=str(self.folder) if self.is_temporary else "")
         self._faults = TypedFaults(self.control, self.notices)
+        self._fallen: ServerProcess | None = None  # the last leader that was killed, stopped or paused
         self._told_of = 0  # lost answers
         self._turned_away: set[int] = set()  # the sessions that were told of
 
@@ -104,10 +105,23 @@ class FaultyEnsemble(LocalEnsemble):
             self.say(await doing)
             if self.control.sides != before:
                 self._record_sides()
+        elif "leader" in rest and (refusal := self._wrong_leader(word)):
+            self.say(refusal)
         else:
             await super().execute(word, rest)
 
+    def _wrong_leader(self, word: str) -> str:
+        """Why the word `leader` cannot mean what was meant, if so: after `kill leader` it is another server."""
+        old = self._fallen
+        is_away = old is not None and old.sid != self.leader and (old.paused or not old.runs)
+        if old is not None and is_away and word in ("start", "restart", "resume"):
+            now = f"`leader` is server {self.leader} now" if self.leader else "no server leads now"
+            return f"{now}. To bring the old leader back, type: start {old.sid}"
+        return "" if self.leader else NO_LEADER
+
     async def perform(self, word: str, server: ServerProcess) -> None:
+        if word in ("kill", "stop", "pause") and server.sid == self.leader:
+            self._fallen = server
         if word == "resume":
             server.start()
             self.say(f"server {server.sid} goes on where it was paused")

@@ -181,6 +181,10 @@ class Orders:
         lost, self._clients.lost = self._clients.lost, []
         return lost
 
+    def _take_unaimed(self) -> list[LostAnswer]:
+        unaimed, self._clients.unaimed = self._clients.unaimed, []
+        return unaimed
+
     def _passed(self) -> list[str]:
         return list(self._clients.passed)
 

@@ -25,6 +25,7 @@ FAULT_WORDS = {
 
 UNITS = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
 ALL_CLIENTS = (["all"], ["clients"], ["all", "clients"])
+NO_LEADER = "no server leads now: give the number of a server"
 MOST_NAMED = 5  # paths or sessions in one line
 
 
@@ -119,7 +120,7 @@ class TypedFaults:
 
     def _server(self, word: str) -> int:
         if word == "leader":
-            raise FaultError("no server leads now: give the number of a server")
+            raise FaultError(NO_LEADER)
         return arguments.server_of(int(word) if re.fullmatch("[0-9]{1,9}", word) else word, self._control.children)
 
     # -- clients -------------------------------------------------------------------------------------------------------
@@ -141,7 +142,9 @@ class TypedFaults:
         count = self._control.drop_connections(*chosen)
         if count == 1:
             return "closed 1 connection; its session lives on"
-        return f"closed {count} connections; their sessions live on" if count else "no such client is connected"
+        if count == 0:
+            return f"{'that client is not' if chosen else 'no client is'} connected: nothing to drop"
+        return f"closed {count} connections; their sessions live on"
 
     def _lose(self, rest: Sequence[str]) -> str:
         paths, operations = ([word for word in rest if word.startswith("/") == so] for so in (True, False))

@@ -93,6 +93,7 @@ def test_without_a_majority_nobody_leads_and_no_session_expires(control: Control
             control.sessions()
         control.heal()
         zk.hears("SUSPENDED", "CONNECTED")
+        zk.retry(zk.exists, "/")  # that may have been a server which had not yet noticed the partition
         assert zk.client_id[0] == id
 
 

@@ -76,7 +76,8 @@ def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemb
         ("expire 0x12", "no session can expire, because there is no quorum: server 1 is down"),
         ("sessions", "the sessions cannot be listed"),
         ("cut all", "all clients are disconnected"),
-        ("drop clients", "no such client is connected"),
+        ("drop clients", "no client is connected"),
+        ("kill leader", "no server leads now"),
         ("lose write", "'write' is not an operation; use one of create, delete, set"),
         ("lose /a ls", "the next get_children on /a will be carried out"),
         ("advance soon", "advance needs a time"),
@@ -86,6 +87,21 @@ def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemb
 def test_each_line_gets_an_answer(tmp_path: Path, line: str, answer: str) -> None:
     (said,) = answers(tmp_path, line)
     assert said.startswith(answer)
+
+
+@pytest.mark.parametrize("word", ["start", "restart", "resume"])
+def test_the_word_leader_does_not_bring_back_the_one_that_was_killed(tmp_path: Path, monkeypatch, word: str) -> None:
+    running, said = {1, 2, 3}, list[str]()
+    monkeypatch.setattr(ControlledProcess, "runs", property(lambda server: server.sid in running))
+    monkeypatch.setattr(ControlledProcess, "kill", lambda server: running.remove(server.sid))
+    monkeypatch.setattr(ControlledProcess, "start", lambda server: said.append("started"))
+    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), said.append)
+    ensemble.prepare()
+    for leader, line in (3, "kill leader"), (2, f"{word} leader"):
+        for sid, server in ensemble.servers.items():
+            server.doing = "leader" if sid == leader else "follower"
+        asyncio.run(ensemble.obey(line.split()))
+    assert said == ["`leader` is server 2 now. To bring the old leader back, type: start 3"]
 
 
 def test_a_healed_server_joins_those_that_were_not_cut_off(tmp_path: Path) -> None:
