@@ -128,6 +128,15 @@ def fields_of(record: object) -> dict[str, object]:
     return {name: getattr(record, name) for name in record.__dataclass_fields__}
 
 
+def comparable(story: list[tuple[int, list[Request]]]) -> Iterator[tuple[int, list[Request]]]:
+    """No checkWatches once both sessions have sent: 3.8 counts the other's watch, too. 3.9 and our server do not."""
+    senders = set()
+    for number, burst in story:
+        senders.add(number)
+        if kept := [request for request in burst if len(senders) == 1 or request[0] != OpCode.check_watches]:
+            yield number, kept
+
+
 @settings(max_examples=300)
 @given(STORY)
 def test_random_stories_read_the_same_byte_for_byte(twins: Twins, story: list[tuple[int, list[Request]]]) -> None:
@@ -135,7 +144,7 @@ def test_random_stories_read_the_same_byte_for_byte(twins: Twins, story: list[tu
     opening = [(OpCode.create, CreateRequest(root, b"", OPEN_ACL_UNSAFE, 0))]
     with twins.connected(2) as (theirs, ours):
         assert ours.say(0, opening) == theirs.say(0, opening)
-        for number, burst in story:
+        for number, burst in comparable(story):
             requests = [under(root, request) for request in burst]
             expected = theirs.say(number, requests)
             assert ours.say(number, requests) == expected, requests

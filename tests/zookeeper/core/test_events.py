@@ -199,6 +199,12 @@ def test_watches_are_checked_and_removed_by_their_type(client: Client, writer: C
     assert client.events() == []
 
 
+def test_the_watch_of_another_session_does_not_count(client: Client, writer: Client) -> None:
+    writer.create("/a")
+    writer.get_data("/a", watch=True)
+    assert client.ask(OpCode.check_watches, CheckWatchesRequest("/a", WatcherType.Data)).error == -121
+
+
 def test_any_removes_them_all(client: Client, writer: Client) -> None:
     writer.create("/a")
     client.get_children("/a", watch=True)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import cache
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.kernel import Append, Cast, Context, Decide, Effect, Force, Send
@@ -261,12 +261,13 @@ def ensemble(observers: tuple[str, ...]) -> Cast:
 
 @pytest.mark.long
 @settings(max_examples=25)
+@example(1, (), [1, 1, 1, 1])
 @given(st.integers(0, 2**32), st.sampled_from([(), ("n1",)]), st.lists(st.integers(1, 6), min_size=1, max_size=6))
 def test_in_storms_the_invariants_hold_for_batches(seed: int, observers, batches):
     world = settle(World.of(ensemble(observers)), seed)
     for turn, count in enumerate(batches):
         leader = leader_of(world)
-        if leader is not None:
+        if leader is not None and world.machines[leader].running:  # a paused one takes no request
             last = peers(world)[leader].last_proposed
             world = take(world, Submit(leader, Prepared(txns_after(last, count))))
         for step in steps_of(world, Seeded(seed + turn, replace(STORMY, crash=0.02, reset=0.03)), steps=60):
