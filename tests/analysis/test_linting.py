@@ -64,7 +64,9 @@ def test_so_is_the_text_of_the_exercises(lesson: Lesson) -> None:
 @pytest.mark.sample("01", "09")
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
 def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson) -> None:
-    assert invoke("lint", lesson.folder / "exercise.py").output == "nothing found\n"
+    log = lesson.folder.with_name("21_log") / "exercise.py"
+    needed = ("--cast", f"log={log}:Server") if lesson.name == "22_store" else ()
+    assert invoke("lint", lesson.folder / "exercise.py", *needed).output == "nothing found\n"
 
 
 def test_a_file_is_read_and_its_classes_are_tried_out_under_two_orders_of_sets(mine: Path) -> None:

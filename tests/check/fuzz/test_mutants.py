@@ -32,7 +32,7 @@ KILLED: dict[str, dict[str, tuple[int, int]]] = {
         "AbortsAlone": (167, 10),
         "CommitsAlone": (3, 8),
         "AsksOnce": (19, 8),
-        "WaitsAndNeverAsks": (19, 3),
+        "WaitsAndNeverAsks": (19, 4),
         "AbortsAfterACrash": (126, 11),
         "VotesAnew": (167, 12),
         "PromisesACommit": (61, 7),
@@ -40,7 +40,7 @@ KILLED: dict[str, dict[str, tuple[int, int]]] = {
     "three-phase-commit": {
         "CommitsInTwoPhases": (3, 8),
         "RemembersNothing": (257, 16),
-        "WaitsForEverForAcknowledgements": (257, 9),
+        "WaitsForEverForAcknowledgements": (257, 11),
         "AsksForVotesAgain": (76, 14),
         "PreparesAgainForEver": (257, 11),
         "CommitsUncertain": (215, 7),
