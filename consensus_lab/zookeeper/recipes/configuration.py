@@ -34,6 +34,8 @@ class Configuration(Recipe):
             changes = zk.transaction()
             for name, value in parts.items():
                 changes.create(f"{folder}/{name}", value)
+            if not parts:  # another client may delete the folder; without a part to create, no write would notice
+                changes.check(folder, -1)
             try:
                 await commit_once(zk, changes.set_data(path, folder.rpartition("/")[2].encode()), beside=path)
                 break

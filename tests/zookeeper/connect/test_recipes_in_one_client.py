@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
+from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -259,6 +261,27 @@ def test_clients_that_publish_at_once_keep_the_current_configuration(play: Calla
             await Configuration(zk, "/config").publish({"a": version})
         assert await Configuration(other, "/config").read() == {"a": b"4"}
         assert len(await zk.get_children("/config")) == 2
+
+    play(story)
+
+
+@pytest.mark.parametrize("parts", [{}, {"a": b"slow"}], ids=["empty", "one part"])
+def test_a_slow_publisher_begins_again_if_its_version_is_deleted(
+    play: Callable[..., None], parts: dict[str, bytes]
+) -> None:
+    async def story(zk: ZooKeeper, other: ZooKeeper) -> None:
+        create, overtaking = zk.create, [b"1", b"2"]
+
+        async def create_and_be_overtaken(path: str, **options: Any) -> str:
+            folder = await create(path, **options)
+            while overtaking:
+                await Configuration(other, "/config").publish({"a": overtaking.pop(0)})
+            return folder
+
+        with patch.object(zk, "create", create_and_be_overtaken):
+            await Configuration(zk, "/config").publish(parts)
+        assert not await zk.exists("/config/version-0000000000")
+        assert await Configuration(other, "/config").read() == parts
 
     play(story)
 
