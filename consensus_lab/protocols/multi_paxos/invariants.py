@@ -34,6 +34,7 @@ from consensus_lab.protocols.multi_paxos.messages import (
     Installed,
     Request,
     Returned,
+    Snapshot,
 )
 from consensus_lab.protocols.multi_paxos.server import Server
 
@@ -165,16 +166,26 @@ def applied_by(view: View, address: Address) -> tuple[int, tuple[Command | None,
 
 @invariant("NoHoles", "commands are applied in the order of slots, and none is left out")
 def no_holes(view: View) -> str | None:
-    """A replica applies the next slot or installs a snapshot. After a crash it begins again at its own snapshot."""
+    """A replica applies the next slot or installs a snapshot. After a crash it begins again at its own snapshot.
+
+    That snapshot may be ahead of what the replica has announced. An announcement waits for the votes forced before
+    it, so a crash can lose "slot 5 is applied" and keep the snapshot of slot 5. Then only the disk shows that slot 6
+    is the next one.
+    """
     reached: dict[Address, int] = {}
     for node, value in view.decisions:
         if isinstance(value, Installed):
             reached[node] = max(reached.get(node, 0), value.slot)
         elif isinstance(value, Chosen):
-            if value.slot > reached.get(node, 0) + 1:
+            if value.slot > reached.get(node, 0) + 1 and not has_snapshot(view, node, value.slot - 1):
                 return f"{node} applied slot {value.slot} after slot {reached.get(node, 0)}"
             reached[node] = max(reached.get(node, 0), value.slot)
     return None
+
+
+def has_snapshot(view: View, server: Address, slot: int) -> bool:
+    """Whether the disk of a server has a snapshot that ends with exactly this slot."""
+    return any(isinstance(record, Snapshot) and record.slot == slot for record in view.journal(server))
 
 
 @invariant("State", "a replica's state is the result of its snapshot and the log after it")
