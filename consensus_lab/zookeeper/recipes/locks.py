@@ -38,25 +38,6 @@ class LockTimeout(TimeoutError):
     """The lock was not free in time."""
 
 
-async def in_time(
-    zk: ZooKeeper, attempt: Coroutine[Any, Any, bool], blocking: bool, seconds: float | None, refusal: str
-) -> bool:
-    """Whether an attempt to acquire succeeds. If it does not, a blocking one raises LockTimeout with the `refusal`."""
-    try:
-        if await within(zk, seconds, attempt):
-            return True
-    except TimeoutError:
-        pass
-    if blocking:
-        raise timed_out(zk, refusal, seconds)
-    return False
-
-
-def timed_out(zk: ZooKeeper, refusal: str, seconds: float | None) -> LockTimeout:
-    """Without a connection, the lock may have been free all the time."""
-    return LockTimeout(f"{refusal} within {seconds} seconds" + ("" if zk.connected else "; no server is connected"))
-
-
 class Lock(Recipe, AsyncOnly):
     """``async with Lock(zk, "/lock") as token:``. Each task needs a Lock of its own. `contenders` shows the
     `identifier`. `extra_lock_patterns` are regular expressions for what stands before the number in the nodes of other
@@ -280,3 +261,22 @@ async def write_alone(zk: ZooKeeper) -> None:
     """Each client writes to the store while it holds the lock, and sends the lock's number with the write."""
     async with Lock(zk, "/lock") as token:
         await write(zk.me, token)
+
+
+async def in_time(
+    zk: ZooKeeper, attempt: Coroutine[Any, Any, bool], blocking: bool, seconds: float | None, refusal: str
+) -> bool:
+    """Whether an attempt to acquire succeeds. If it does not, a blocking one raises LockTimeout with the `refusal`."""
+    try:
+        if await within(zk, seconds, attempt):
+            return True
+    except TimeoutError:
+        pass
+    if blocking:
+        raise timed_out(zk, refusal, seconds)
+    return False
+
+
+def timed_out(zk: ZooKeeper, refusal: str, seconds: float | None) -> LockTimeout:
+    """Without a connection, the lock may have been free all the time."""
+    return LockTimeout(f"{refusal} within {seconds} seconds" + ("" if zk.connected else "; no server is connected"))
