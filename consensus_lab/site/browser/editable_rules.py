@@ -7,6 +7,7 @@ parts of ZooKeeper's server, which no process has as a method.
 
 from __future__ import annotations
 
+import gc
 import inspect
 import sys
 import textwrap
@@ -122,7 +123,8 @@ def _called(performance: Performance) -> dict[tuple[str, str], bool]:
         if event == "call" and frame.f_code not in seen:
             seen[frame.f_code] = frame.f_globals.get("__name__", "")
 
-    before = sys.getprofile()
+    before, collects = sys.getprofile(), gc.isenabled()
+    gc.disable()  # it closes the recipes that other stories have left waiting, which would count as calls
     sys.setprofile(notice)
     try:
         world = World.of(performance.scenario.cast)
@@ -131,6 +133,8 @@ def _called(performance: Performance) -> dict[tuple[str, str], bool]:
             world = world.take(step.choice, step.now)
     finally:
         sys.setprofile(before)
+        if collects:
+            gc.enable()
     return {(home, code.co_qualname): code in decisive for code, home in seen.items() if home.startswith(SHIPPED)}
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import re
 import sys
 
@@ -9,6 +10,7 @@ import pytest
 
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
+from consensus_lab.zookeeper.recipes.exactly_once import number
 from tests.site.browser.asking import ask, changed, choices, decided, opened, source
 
 COMMITS, TIMES_OUT = "two-phase-commit/commits", "two-phase-commit/vote-times-out"
@@ -35,6 +37,19 @@ def test_the_readers_text_runs_in_place_of_a_helper_a_function_or_a_recipe(story
     assert "mine" in str(told)
     assert "mine" not in str(opened(story, 3))
     assert ask("source", rule=rule) == source(story, rule)
+
+
+def test_what_the_garbage_collector_calls_is_no_rule_of_the_story() -> None:
+    """It closes the recipes that other stories have left waiting."""
+    threshold = gc.get_threshold()
+    gc.set_threshold(100, 10**9)
+    gc.callbacks.append(lambda phase, info: number("left-0000000001"))
+    try:
+        rules = opened(COMMITS, 0)["rules"]
+    finally:
+        gc.callbacks.pop()
+        gc.set_threshold(*threshold)
+    assert "number" not in {each["rule"] for each in rules}
 
 
 def test_the_rules_on_the_page_come_first_and_a_recipe_replaces_the_simulators_own() -> None:
