@@ -148,7 +148,8 @@ def caller() -> Caller:
 def _may_ask(task: asyncio.Task[Any]) -> bool:
     """Whether a task runs, or waits for an answer of our client."""
     running = getattr(task.get_coro(), "cr_running", False)
-    return running or type(getattr(task, "_fut_waiter", None)).__name__ == "Answer"
+    awaited = type(getattr(task, "_fut_waiter", None))
+    return running or any(kind.__name__ == "Answer" for kind in awaited.__mro__)
 
 
 def _chain(awaited: object) -> list[FrameSummary]:
