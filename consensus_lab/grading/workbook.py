@@ -285,7 +285,7 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
 def _for_students(lesson: Lesson, name: str) -> bytes:
     """A file of a lesson. The chapters are not beside a student's folder, so a handout only names them."""
     shipped = (lesson.folder / name).read_bytes()
-    return re.sub(rb"\[([^]]+)]\(\.\./\.\./course/[^)]+\)", rb"*\1*", shipped) if name.endswith(".md") else shipped
+    return re.sub(rb"\[([^]]+)]\(\.\./\.\./site/[^)]+\)", rb"*\1*", shipped) if name.endswith(".md") else shipped
 
 
 def _changed(lesson: Lesson, folder: Path) -> Iterable[Path]:

@@ -19,7 +19,7 @@ from consensus_lab.site.pages import expand_pages
 from consensus_lab.site.settings import ANYWHERE, Addresses
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-SOURCES = REPOSITORY / "course"
+SOURCES = REPOSITORY / "site"
 MARK = ".consensus-lab-site"
 """An empty file in every folder that a build has filled: only such a folder is ever emptied again."""
 

@@ -1,6 +1,6 @@
 """The site in another language: its own pages and boards in a folder of its own, over the same scripts and styles.
 
-`course/zh/` holds the translated pages. A page without a translation appears in English, and says so.
+`site/zh/` holds the translated pages. A page without a translation appears in English, and says so.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def add_edition(copy: Path, code: str, config: str, sources: Path, only: Collect
             (pages / file).write_text(text, encoding="utf-8")
         for page in sorted((sources / "pages").glob("*.md")):
             if not (pages / page.name).exists():
-                text = with_entry(_in_english(page.read_text(encoding="utf-8")), "source", f"course/pages/{page.name}")
+                text = with_entry(_in_english(page.read_text(encoding="utf-8")), "source", f"site/pages/{page.name}")
                 (pages / page.name).write_text(text, encoding="utf-8")
         blank_other_pages(pages, only)
         for folder in ("assets", "histories"):

@@ -13,9 +13,9 @@ from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.front_matter import body_of, told_by, with_entry
 from consensus_lab.site.guides import whole_handout
 
-RUNS = Path(__file__).resolve().parents[2] / "course" / "lessons"
+RUNS = Path(__file__).resolve().parents[2] / "site" / "lessons"
 PLACE = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
-CHAPTERS = re.compile(r"\]\(\.\./\.\./course/\w+/")
+CHAPTERS = re.compile(r"\]\(\.\./\.\./site/\w+/")
 """How a handout links to a chapter. On the site both are in one folder."""
 MINUTES = 15
 """For one exercise, with its part of the handout."""

@@ -12,7 +12,7 @@ from consensus_lab.check.linearizability.timeline import drawn, timeline, told
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.errors import BuildFailed
 
-PAGES = Path(__file__).resolve().parents[2] / "course" / "pages"
+PAGES = Path(__file__).resolve().parents[2] / "site" / "pages"
 
 
 def history_figure(name: str) -> str:

@@ -44,7 +44,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "states": statechart,  # PROTOCOL CLASS
     "transitions": transition_table,  # PROTOCOL CLASS
     "source": excerpt,  # PROTOCOL MODULE.NAME
-    "recorded": recorded,  # a run in course/lessons, and which PART of it
+    "recorded": recorded,  # a run in site/lessons, and which PART of it
     "shell": shell_figure,  # tree
     "cluster": cluster_figure,
     "commands": command_list,
@@ -82,7 +82,7 @@ def expand_pages(folder: Path) -> None:
     titles = {page.stem: title_of(text) for page, text in texts.items()} | handout_titles()
     for page, text in texts.items():
         name = f"{folder.name}/{page.name}"
-        headed = with_entry(described(text), "source", f"course/{name}")
+        headed = with_entry(described(text), "source", f"site/{name}")
         whole = expand(framed(headed, name, titles), name)
         page.write_text(whole if page.stem == "glossary" else f"{whole}\n\n{meanings}", encoding="utf-8")
         for file, contents in files_for(text).items():

@@ -1,6 +1,6 @@
 """The bytes of a real run: while the site is built, a client talks to a server, and a relay keeps what both say.
 
-`course/lessons/NAME.py` holds what the client does, as ``async def recipe(zk)``. If it also has ``after_the_cut``, the
+`site/lessons/NAME.py` holds what the client does, as ``async def recipe(zk)``. If it also has ``after_the_cut``, the
 relay cuts the connection in between. With ``SERVERS = 3`` there is an ensemble: the client begins at the first server,
 and continues at the last one after the cut.
 """

@@ -22,7 +22,7 @@ from tests.conftest import REPO
 
 pytestmark = pytest.mark.long
 
-PAGE = REPO / "course" / "pages" / "zab-specification.md"
+PAGE = REPO / "site" / "pages" / "zab-specification.md"
 
 ACTIONS = {
     "UpdateLeader, FollowLeader", "Timeout", "Restart", "ConnectAndFollowerSendCEPOCH", "LeaderProcessCEPOCH",

@@ -11,7 +11,7 @@ from tests.conftest import REPO
 from tests.site.test_build import understand
 
 README = (REPO / "README.md").read_text("utf-8")
-CATALOGUE = (REPO / "course" / "pages" / "commands.md").read_text("utf-8")
+CATALOGUE = (REPO / "site" / "pages" / "commands.md").read_text("utf-8")
 IN_README = [re.split(r" {2,}", line)[0].split() for line in re.findall(r"^consensus-lab (.+)", README, re.MULTILINE)]
 """The words of each command, without what is said of it beside it."""
 

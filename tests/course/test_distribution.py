@@ -11,7 +11,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.dials import one_call
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 ENGLISH, CHINESE = ((COURSE / folder / "distribution.md").read_text("utf-8") for folder in ("pages", "zh"))
 
 

@@ -8,7 +8,7 @@ import pytest
 from consensus_lab.site.dials import who_wins
 from consensus_lab.site.dials._runs import played
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 PAGES = [(COURSE / folder / "election.md").read_text("utf-8") for folder in ("pages", "zh")]
 
 

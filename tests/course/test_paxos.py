@@ -15,7 +15,7 @@ from consensus_lab.sim import Deliver
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.dials import two_quorums
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 PAGES = [(COURSE / folder / "paxos.md").read_text("utf-8") for folder in ("pages", "zh")]
 
 

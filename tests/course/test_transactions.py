@@ -13,7 +13,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.dials import isolation
 from tests.site.browser.asking import START, opened, searched
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 ENGLISH, CHINESE = ((COURSE / folder / "transactions.md").read_text("utf-8") for folder in ("pages", "zh"))
 ANOMALIES = {"sum": no_dirty_read, "read-twice": repeatable, "list-twice": no_phantom}
 NAMES = dict(zip(LEVELS, ("未提交读", "提交读", "可重复读", "串行化"), strict=True))

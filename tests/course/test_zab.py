@@ -9,7 +9,7 @@ from consensus_lab.protocols import zab
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.dials import catch_up, commit_rule
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 
 
 def markers(folder: str, page: str) -> list[str]:

@@ -15,10 +15,11 @@ from tests.conftest import REPO, needs
 
 pytestmark = pytest.mark.long
 
-AT_THE_TOP = {
-    *("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
-    *("consensus_lab", "lessons", "tests", "course"),
-    *("pyproject.toml", "constraints.txt", "Makefile", ".ci", ".gitignore", ".gitattributes"),
+REQUIRED = {"pyproject.toml", "README.md", "consensus_lab", "lessons", "tests", "site"}
+"""The project's owner has fixed these names."""
+ALLOWED = {
+    *("ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
+    *("constraints.txt", "Makefile", ".ci", ".gitignore", ".gitattributes"),
 }
 LONGEST_FILE = 400
 LONGEST_FUNCTION = 50
@@ -41,8 +42,8 @@ def length(function: ast.AST) -> int:
     return function.end_lineno - function.lineno + 1
 
 
-def test_the_top_level_holds_only_the_names_that_a_reader_or_a_tool_needs():
-    assert {path.parts[0] for path in files()} <= AT_THE_TOP
+def test_the_top_level_has_the_required_names_and_only_what_a_reader_or_a_tool_needs_besides():
+    assert {path.parts[0] for path in files()} - ALLOWED == REQUIRED
 
 
 def test_no_file_is_too_long_to_read_in_one_sitting():

@@ -20,7 +20,7 @@ import consensus_lab
 from consensus_lab.cli import main
 
 REPOSITORY = Path(consensus_lab.__file__).resolve().parents[1]
-READ_BY_USERS = ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "lessons", "course/pages")
+READ_BY_USERS = ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "lessons", "site/pages")
 IMPORT = re.compile(
     r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.MULTILINE
 )

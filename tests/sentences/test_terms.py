@@ -13,8 +13,8 @@ from tests.sentences.catalogues import FOLDER
 ROOT = Path(__file__).resolve().parents[2]
 TERMS = tomllib.loads((FOLDER / "zh" / "terms.toml").read_text("utf-8"))
 TEXTS = {
-    "pages": ("course/zh/*.md", "course/zh/*.txt", "course/*.yml", "README*.md"),
-    "lessons": ("course/lessons/*.zh.md", "lessons/*/*.zh.md"),
+    "pages": ("site/zh/*.md", "site/zh/*.txt", "site/*.yml", "README*.md"),
+    "lessons": ("site/lessons/*.zh.md", "lessons/*/*.zh.md"),
     "catalogues": ("consensus_lab/language/zh/*.po",),
 }
 HAN = "[\u4e00-\u9fff]"

@@ -86,9 +86,9 @@ def sources(folder: Path) -> dict[str, str]:
 
 def test_each_page_links_to_its_source(site):
     english, chinese = sources(site), sources(site / "zh")
-    assert english["paxos.html"] == "course/pages/paxos.md"
+    assert english["paxos.html"] == "site/pages/paxos.md"
     assert english["lesson-paxos.html"] == "lessons/03_paxos/README.md"
-    assert chinese["paxos.html"] == "course/zh/paxos.md"
+    assert chinese["paxos.html"] == "site/zh/paxos.md"
     assert chinese["lesson-paxos.html"] == "lessons/03_paxos/README.zh.md"
     assert [source for source in (*english.values(), *chinese.values()) if not (REPO / source).is_file()] == []
 

@@ -212,7 +212,7 @@ def command(*arguments: str) -> subprocess.CompletedProcess[str]:
         ),
         (("out", "--edit", "ftp://example.org/"), "'ftp://example.org/' is no address of a folder"),
         (("--fast",), "usage: python -m consensus_lab.site OUTDIR"),
-        ((str(REPO / "course" / "out"),), "is inside the repository"),
+        ((str(REPO / "site" / "out"),), "is inside the repository"),
         ((str(REPO / "README.md"),), "is inside the repository"),
         ((sys.executable,), "is a file; name a folder"),
     ],

@@ -13,7 +13,7 @@ from tests.conftest import REPO
 
 pytestmark = pytest.mark.long
 
-PAGE = (REPO / "course" / "pages" / "your-own-protocol.md").read_text("utf-8")
+PAGE = (REPO / "site" / "pages" / "your-own-protocol.md").read_text("utf-8")
 BLOCK = re.compile(r'^```(?P<kind>\w+)(?: title="(?P<file>[\w.]+)")?\n(?P<text>.*?)^```$', re.MULTILINE | re.DOTALL)
 BLOCKS = list(BLOCK.finditer(PAGE))
 

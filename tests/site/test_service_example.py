@@ -10,7 +10,7 @@ from consensus_lab.cli import main
 from consensus_lab.language.catalogue import CHOSEN, speaking
 from consensus_lab.site.reference import kernel_reference
 
-COURSE = Path(__file__).parents[2] / "course"
+COURSE = Path(__file__).parents[2] / "site"
 
 
 def blocks(folder: str) -> tuple[str, str]:

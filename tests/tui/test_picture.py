@@ -11,7 +11,7 @@ from consensus_lab.tui.opening import open_session
 from tests.conftest import REPO
 from tests.tui.screens import on_screen, running
 
-PICTURE = REPO / "course" / "pages" / "assets" / "screen.svg"
+PICTURE = REPO / "site" / "pages" / "assets" / "screen.svg"
 STORY = "two-phase-commit/coordinator-crashes-undecided"
 COMMAND = f"consensus-lab play {STORY}"
 SIZE = (80, 24)

@@ -29,7 +29,7 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest, ReconfigRequest
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, lead, playing, reach
 from tests.zookeeper.serve.wire import Wire
 
-COURSE = Path(__file__).parents[4] / "course"
+COURSE = Path(__file__).parents[4] / "site"
 
 
 class Log:

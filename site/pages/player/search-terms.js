@@ -1,5 +1,5 @@
 // Lets the search look for a Chinese term as a whole. The theme cuts a Chinese query into words of the index, but never
-// looks at the query's last letter: 分布式锁 becomes 分布式, and 分桶 becomes 分. So a term of course/search.zh.yml,
+// looks at the query's last letter: 分布式锁 becomes 分布式, and 分桶 becomes 分. So a term of site/search.zh.yml,
 // which the index has as a tag, gets one more letter for the theme to ignore.
 (function () {
   "use strict";
