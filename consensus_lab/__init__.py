@@ -7,6 +7,6 @@ PYTEST_DONT_REWRITE: the package has a plugin for pytest, which would else warn 
 
 from consensus_lab.old_names import install
 
-__version__ = "0.2.0"
+__version__ = "0.4.0"
 
 install()

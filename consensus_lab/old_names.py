@@ -80,6 +80,8 @@ MOVED = {
     "grading.changed_rules": "grading.authoring.changed_rules",
     "grading.ensemble_clients": "grading.servers.ensemble_clients",
     "grading.ensemble_talk": "grading.servers.ensemble_talk",
+    "grading.generated": "grading.promises",
+    "grading.generated.promises": "grading.promises.judge",
     "grading.kits": "grading.authoring.kits",
     "grading.lesson_check": "grading.authoring.lesson_check",
     "grading.prediction_stories": "grading.stories.prediction_stories",

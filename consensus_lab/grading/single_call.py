@@ -5,7 +5,7 @@ rest. It does not name the requests of the recipe, because right answers differ 
 before each write of the recipe, and what happens while the recipe waits.
 
 The lessons that came with version 0.2.0 use this. A new test states a promise instead, and lets the adversary of
-`generated.recipes` find the cases.
+`promises.recipes` find the cases.
 """
 
 from __future__ import annotations

@@ -283,9 +283,13 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
 
 
 def _for_students(lesson: Lesson, name: str) -> bytes:
-    """A file of a lesson. The chapters are not beside a student's folder, so a handout only names them."""
+    """A file of a lesson. The chapters are not beside a student's folder, so a handout only names them.
+
+    In 0.3.0 the chapters were in `course/`, and a teacher's handout may still link there.
+    """
     shipped = (lesson.folder / name).read_bytes()
-    return re.sub(rb"\[([^]]+)]\(\.\./\.\./site/[^)]+\)", rb"*\1*", shipped) if name.endswith(".md") else shipped
+    link = rb"\[([^]]+)]\(\.\./\.\./(?:site|course)/[^)]+\)"
+    return re.sub(link, rb"*\1*", shipped) if name.endswith(".md") else shipped
 
 
 def _changed(lesson: Lesson, folder: Path) -> Iterable[Path]:

@@ -12,7 +12,7 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from consensus_lab.board.sentences import of_faults
-from consensus_lab.grading.generated.recipes.run import METHODS, READS, WRITES, brief
+from consensus_lab.grading.promises.recipes.run import METHODS, READS, WRITES, brief
 from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.picture import Event, Names

@@ -15,8 +15,8 @@ from consensus_lab.site.guides import whole_handout
 
 RUNS = Path(__file__).resolve().parents[2] / "site" / "lessons"
 PLACE = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
-CHAPTERS = re.compile(r"\]\(\.\./\.\./site/\w+/")
-"""How a handout links to a chapter. On the site both are in one folder."""
+CHAPTERS = re.compile(r"\]\(\.\./\.\./(?:site|course)/\w+/")
+"""How a handout links to a chapter, which 0.3.0 had in `course/`. On the site both are in one folder."""
 MINUTES = 15
 """For one exercise, with its part of the handout."""
 

@@ -9,8 +9,8 @@ must hold (see the README).
 import pytest
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.generated.promises import keeps
-from consensus_lab.grading.generated.protocols import ping as promises
+from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.protocols import ping as promises
 from consensus_lab.protocols.ping import cast
 
 points = pytest.mark.points

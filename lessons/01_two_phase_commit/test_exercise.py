@@ -10,9 +10,9 @@ reason, and writes a trace that you can open.
 import pytest
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.generated.promises import keeps
-from consensus_lab.grading.generated.protocols import two_phase_commit as promises
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.protocols import two_phase_commit as promises
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories import schedule_games
 from consensus_lab.grading.stories.prediction_stories import TWO_PHASE_COMMIT

@@ -10,9 +10,9 @@ the reason, and writes a trace that you can open.
 import pytest
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.protocols import three_phase_commit as promises
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.protocols import three_phase_commit as promises
 from consensus_lab.grading.stories.prediction_stories import THREE_PHASE_COMMIT
 from consensus_lab.protocols.commitment import termination as everyone_decides
 from consensus_lab.protocols.three_phase_commit import cast

@@ -9,8 +9,8 @@ storm, the invariants must hold (see the README). A failure names rule, step and
 import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.protocols import paxos as promises
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.protocols import paxos as promises
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories.prediction_stories import PAXOS_QUESTIONS
 from consensus_lab.grading.stories.schedule_games import PAXOS

@@ -9,8 +9,8 @@ invariants must hold (see the README). A failure names the rule, the step and th
 import pytest
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.generated.promises import keeps
-from consensus_lab.grading.generated.protocols import election as promises
+from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.protocols import election as promises
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories.schedule_games import election_games
 from consensus_lab.grading.stories.vote_stories import THE_OLD_LEADER_FOLLOWS_ANOTHER

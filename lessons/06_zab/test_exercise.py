@@ -9,10 +9,10 @@ invariants must hold (see the README). A failure names the rule, the step and th
 import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
-from consensus_lab.grading.generated.backlog import works_off
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.protocols import zab as promises
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises.backlog import works_off
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.protocols import zab as promises
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories.prediction_stories import N1_COMES_BACK, ZAB
 from consensus_lab.grading.stories.schedule_games import zab_games

@@ -12,13 +12,13 @@ from itertools import chain, product, repeat
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated import pools, tree_promises
-from consensus_lab.grading.generated.backlog import LONG, works_off
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.numbers import CountsOnce
-from consensus_lab.grading.generated.zookeeper_parts import server_part, show_requests
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools, tree_promises
+from consensus_lab.grading.promises.backlog import LONG, works_off
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.numbers import CountsOnce
+from consensus_lab.grading.promises.zookeeper_parts import server_part, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories.zookeeper_stories import ZNODES
 from consensus_lab.zookeeper.core.acl_cache import ANYONE

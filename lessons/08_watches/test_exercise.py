@@ -14,13 +14,13 @@ from types import NoneType
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.backlog import THOUSANDS, works_off
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.waiting import MissesNoChange
-from consensus_lab.grading.generated.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.backlog import THOUSANDS, works_off
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.waiting import MissesNoChange
+from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories.zookeeper_stories import WATCHED
 from consensus_lab.zookeeper.client.watch_manager import WatchKind

@@ -10,11 +10,11 @@ from itertools import product
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.backlog import LONG, works_off
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.backlog import LONG, works_off
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories.zookeeper_stories import SESSIONS
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession

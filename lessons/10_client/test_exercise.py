@@ -8,11 +8,11 @@ part, send requests to the real ZooKeeper server. `shares_root` starts a real se
 import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.backlog import LONG, works_off
-from consensus_lab.grading.generated.promises import brief, keeps
-from consensus_lab.grading.generated.zookeeper_parts import show_requests
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.backlog import LONG, works_off
+from consensus_lab.grading.promises.judge import brief, keeps
+from consensus_lab.grading.promises.zookeeper_parts import show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_root
 from consensus_lab.grading.stories.zookeeper_stories import LOST_CALLS, ORDER

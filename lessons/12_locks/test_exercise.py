@@ -9,12 +9,12 @@ orders in which messages can arrive. `shares_lock` starts a real server, and ano
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.promises import keeps
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.locks import OneAtATime, SharesWithReaders, StandsInLineOnce
-from consensus_lab.grading.generated.recipes.waiting import WaitsUntilGone
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.locks import OneAtATime, SharesWithReaders, StandsInLineOnce
+from consensus_lab.grading.promises.recipes.waiting import WaitsUntilGone
 from consensus_lab.grading.recipe_checks import clients, every_schedule
 from consensus_lab.grading.servers.beside_kazoo import shares_lock
 from consensus_lab.grading.stories.zookeeper_stories import LOCKS

@@ -9,12 +9,12 @@ case that fails. `shares_election` starts a real server, and another client on i
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.locks import StopsWhenCutOff
-from consensus_lab.grading.generated.recipes.numbers import NeverGoesBack
-from consensus_lab.grading.generated.recipes.waiting import TellsWhoCameAndWent
-from consensus_lab.grading.generated.recipes.work import DoesEachCommand
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.locks import StopsWhenCutOff
+from consensus_lab.grading.promises.recipes.numbers import NeverGoesBack
+from consensus_lab.grading.promises.recipes.waiting import TellsWhoCameAndWent
+from consensus_lab.grading.promises.recipes.work import DoesEachCommand
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_election
 from consensus_lab.grading.stories.zookeeper_stories import MASTERS

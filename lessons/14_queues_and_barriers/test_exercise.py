@@ -6,14 +6,13 @@ request, the answer or the session. It judges by a promise, whose class says wha
 case that fails. `shares_queue` starts a real server, and another client on it uses kazoo's queue.
 """
 
-
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.waiting import MeetsTheOthers, WaitsWhileItExists
-from consensus_lab.grading.generated.recipes.work import LosesNoWork, TakesTheFirst
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.waiting import MeetsTheOthers, WaitsWhileItExists
+from consensus_lab.grading.promises.recipes.work import LosesNoWork, TakesTheFirst
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_queue
 from consensus_lab.grading.stories.zookeeper_stories import BARRIERS

@@ -10,11 +10,11 @@ from itertools import product, zip_longest
 
 import pytest
 
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.backlog import LONG, works_off
-from consensus_lab.grading.generated.promises import brief, keeps, keeps_in_each
-from consensus_lab.grading.generated.zookeeper_parts import CLIENTS, HeldServer
 from consensus_lab.grading.predictions import foretold
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.backlog import LONG, works_off
+from consensus_lab.grading.promises.judge import brief, keeps, keeps_in_each
+from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, HeldServer
 from consensus_lab.grading.stories.zookeeper_stories import POWER_FAILURES
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE

@@ -5,8 +5,8 @@ from collections import Counter
 from hypothesis import strategies as st
 
 from consensus_lab.grading.exercise_checks import crash_at_every_point, script, storm
-from consensus_lab.grading.generated.promises import keeps
 from consensus_lab.grading.judged import survived, tally
+from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.protocols.two_phase_commit import cast
 
 

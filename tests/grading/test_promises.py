@@ -9,10 +9,10 @@ import pytest
 
 from consensus_lab.grading.authoring.crashes import is_crash
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.backlog import LONG, works_off
-from consensus_lab.grading.generated.promises import keeps, keeps_in_each
-from consensus_lab.grading.generated.zookeeper_parts import show_requests
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.backlog import LONG, works_off
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.zookeeper_parts import show_requests
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.zookeeper.core.watches import WatchManager
@@ -133,8 +133,8 @@ def test_a_crash_is_told_from_a_mistake(message: str, crash: bool):
 
 CASES = """
 import constants
-from consensus_lab.grading.generated import pools
-from consensus_lab.grading.generated.promises import keeps
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.judge import keeps
 
 seen = []
 keeps(bool, lambda trial, **case: seen.append(case), number=pools.longs, path=pools.paths, time=pools.times)

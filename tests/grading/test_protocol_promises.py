@@ -10,8 +10,9 @@ import pytest
 from consensus_lab.board.default import default_board
 from consensus_lab.board.style import style_of
 from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.generated.promises import keeps
-from consensus_lab.grading.generated.protocols import (
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.protocols import (
     election,
     ensemble,
     multi_paxos,
@@ -21,7 +22,6 @@ from consensus_lab.grading.generated.protocols import (
     two_phase_commit,
     zab,
 )
-from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.user_files import BadCast

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.findings import NeverEnds, Refuted
-from consensus_lab.grading.generated.recipes import locks, numbers, services, waiting, work
-from consensus_lab.grading.generated.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes import locks, numbers, services, waiting, work
+from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.user_modules import load_module

@@ -6,8 +6,8 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.findings import Refuted, without_steps
-from consensus_lab.grading.generated.recipes.adversary import withstands
-from consensus_lab.grading.generated.recipes.locks import StandsInLineOnce
+from consensus_lab.grading.promises.recipes.adversary import withstands
+from consensus_lab.grading.promises.recipes.locks import StandsInLineOnce
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.zookeeper.client import again

@@ -49,7 +49,10 @@ def is_kept(line: str) -> None:
 
 def accepts(now: inspect.Signature, before: inspect.Signature) -> None:
     """Whatever could be passed can be passed still: by position, by name, or not at all. `_names` are private."""
-    before = before.replace(parameters=[one for name, one in before.parameters.items() if not name.startswith("_")])
+    now, before = (
+        each.replace(parameters=[one for name, one in each.parameters.items() if not name.startswith("_")])
+        for each in (now, before)
+    )
     required = {
         name for name, one in now.parameters.items() if one.default is one.empty and one.kind.value in (0, 1, 3)
     }

@@ -18,7 +18,7 @@ GRADER = "consensus_lab.grading"
 INSIDES = (
     "pytest", "_pytest", "pluggy", "hypothesis", "gc", "ctypes", "__main__", "sys.modules", "sys.argv",
     *(f"{GRADER}.{name}" for name in ("credit", "exercise_checks", "generated", "grade", "lessons", "pytest_plugin")),
-    *(f"{GRADER}.{name}" for name in ("projects", "recipe_checks", "stories")),
+    *(f"{GRADER}.{name}" for name in ("projects", "promises", "recipe_checks", "stories")),
 )  # fmt: skip
 """Modules, and parts of them, that no answer needs."""
 ATTRIBUTES = frozenset(

@@ -16,9 +16,9 @@ from tempfile import TemporaryDirectory
 from typing import NoReturn
 
 from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.generated.recipes.workers.host import MASTER, WORKER
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.process_limits import no_limits
+from consensus_lab.grading.promises.recipes.workers.host import MASTER, WORKER
 from consensus_lab.grading.servers.aimed_faults import Failed
 from consensus_lab.grading.servers.on_log.checks import AT_MOST, Outcome, outcome_of
 from consensus_lab.grading.servers.on_log.faults import PortTaken

@@ -15,8 +15,8 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from consensus_lab.grading.generated.recipes.workers.host import COUNT, RESULTS, TASKS, process_of
-from consensus_lab.grading.generated.recipes.workers.promises import not_chosen, not_final, not_of_do, wrong_count
+from consensus_lab.grading.promises.recipes.workers.host import COUNT, RESULTS, TASKS, process_of
+from consensus_lab.grading.promises.recipes.workers.promises import not_chosen, not_final, not_of_do, wrong_count
 from consensus_lab.grading.servers.aimed_faults import Failed
 from consensus_lab.grading.servers.workers import process
 from consensus_lab.language.sentences import tr

@@ -1,0 +1,197 @@
+"""State what a student's rule promises, and have it judged on generated cases.
+
+A promise is a function. It gets a `Trial` and one generated value for each of its other parameters. It says the case in
+the words of the handout, runs the student's class `trial.kind`, and requires what must be true::
+
+    def ends_a_tick(trial, tick, time):
+        trial.given("with a tick of {tick} ms and the time {time}", tick=tick, time=time)
+        end = trial.kind(tick, 0).round_up(time)
+        trial.returns(end, int)
+        trial.require(end % tick == 0, "it returned {end}. No tick ends then, so the session never expires.", end=end)
+
+    def test_a_session_expires_at_the_end_of_a_tick(self, exercise):
+        keeps(exercise.Buckets, ends_a_tick, tick=pools.ticks, time=pools.times)
+
+If a case fails, it is made as small as possible, and the test fails with one sentence:
+
+    Buckets.round_up fails with a tick of 1000 ms and the time 1: it returned 1. No tick ends then, so ...
+
+- Say what happened and why that is bad. Require only what the handout says, so that every right answer passes.
+- For a sequence, draw as you go with `trial.draw(pool)`, and tell each step with `trial.step(...)` BEFORE you take it.
+- A case costs more than a call of a rule. So ask several questions in each, and call `trial.given` before each.
+- If the case can be played as a story, give it to `trial.show`. The failure then has a command that opens it.
+- A promise may also call `script`, `storm` or another check on a generated cast. Their failures shrink, too.
+- The sentences are templates as for `tr`, and are found for translation if the parameter is called `trial`.
+- If the rule looks at a collection, chance may never draw the mixture that matters. Play all small ones, too:
+  `keeps_in_each` with `pools.mixtures`.
+- If the rule works through a backlog, give it one long case, too: `backlog.works_off`.
+- A rule that is not written, raises an error or never ends is reported without any code in the promise.
+
+The same file always gets the same cases: they depend only on `seed`, the pools and the version of hypothesis. Nothing
+is written to disk, and no clock is read. A case costs about a millisecond more than the promise itself.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from itertools import product
+from typing import Any, NoReturn
+
+import hypothesis
+from hypothesis import HealthCheck, Phase, Verbosity, configuration
+from hypothesis import strategies as st
+from hypothesis.errors import Flaky, HypothesisException, InvalidArgument
+from hypothesis.internal.conjecture import providers
+from hypothesis.strategies import SearchStrategy
+
+from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, overridden_by
+from consensus_lab.grading.judged import tally
+from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.promises.trial import Broken, Trial, brief
+from consensus_lab.kernel.failure import TimeLimit
+
+__all__ = ["Trial", "brief", "keeps", "keeps_in_each"]
+
+CASES = 100
+MOST_SHRINKS = 300
+"""After a failure, so many more cases are tried in search of a smaller one. It is a count, so it is the same on a busy
+machine."""
+
+
+def keeps(
+    kind: type,
+    promise: Callable[..., object],
+    /,
+    *,
+    rule: str = "",
+    cases: int = CASES,
+    seed: int = 1,
+    shrinks: int = MOST_SHRINKS,
+    **pools: SearchStrategy[Any],
+) -> None:
+    """Judge `promise(trial, **values)` for the student's class on so many `cases`, with values from the `pools`.
+
+    `rule` names the method, if the class has several. Lower `cases` and `shrinks` if a case is a whole run.
+
+    Raises Refuted with the smallest case that fails, and NotWritten.
+    """
+    __tracebackhide__ = True
+    search = _Search(kind, f"{kind.__name__}.{rule}" if rule else overridden_by(kind), promise, pools, shrinks)
+
+    @hypothesis.seed(seed)
+    @_settings(cases)
+    @hypothesis.given(st.data())
+    def judge(data: st.DataObject) -> None:
+        search.judge(data)
+
+    # Flaky: the rule failed on a case and then passed it, because it keeps something between calls.
+    with _only_the_pools(), suppress(_Failed, _Enough, Flaky):
+        judge()
+    if search.smallest is not None:
+        trial, error = search.smallest
+        raise trial.failure(error) from None
+
+
+def keeps_in_each(kind: type, promise: Callable[..., object], /, **values: Iterable[Any]) -> None:
+    """Judge `promise(trial, **values)` for every combination of these values, of which the plainest stand first.
+
+    Nothing is left to chance, so the promise must draw nothing, and a case costs only what the promise itself does.
+    """
+    __tracebackhide__ = True
+    rule = overridden_by(kind)
+    for case in product(*values.values()):
+        trial = Trial(kind, rule, _no_draw)
+        if error := _tried(promise, trial, dict(zip(values, case, strict=True))):
+            raise trial.failure(error) from None
+
+
+def _no_draw(pool: SearchStrategy[Any]) -> NoReturn:
+    raise InvalidArgument("a promise for keeps_in_each must draw nothing")
+
+
+def _tried(promise: Callable[..., object], trial: Trial, values: dict[str, Any]) -> BaseException | None:
+    """Play one case, and count it. Returns the error with which it failed."""
+    scripts, failed = tally["scripts"], None
+    with Printed(lambda: 0) as printed:
+        try:
+            promise(trial, **values)
+        except HypothesisException:
+            raise
+        except (Exception, Broken, SystemExit) as error:
+            trial.printed, failed = printed.text.get(0, ""), error
+    tally["cases"], tally["scripts"] = tally["cases"] + 1, scripts  # a case that is a script counts once
+    return failed
+
+
+class _Failed(Exception):
+    """Tells hypothesis that a case failed. All failures are one to it, so it may shrink from one reason to another."""
+
+
+class _Enough(BaseException):
+    """Ends the search at once. Hypothesis lets it pass, because it is no Exception."""
+
+
+class _Search:
+    """Judges one case after another, and keeps the last that failed: hypothesis goes on only to smaller ones."""
+
+    def __init__(
+        self, kind: type, rule: str, promise: Callable[..., object], pools: dict[str, SearchStrategy[Any]], shrinks: int
+    ) -> None:
+        self.kind, self.rule, self.promise, self.pools, self.shrinks = kind, rule, promise, pools, shrinks
+        self.smallest: tuple[Trial, BaseException] | None = None
+
+    def judge(self, data: st.DataObject) -> None:
+        self.shrinks -= self.smallest is not None
+        trial = Trial(self.kind, self.rule, data.draw)
+        values = {name: data.draw(pool) for name, pool in self.pools.items()}
+        error = _tried(self.promise, trial, values)
+        if error is None:
+            if self.shrinks < 0 and not (self.smallest and isinstance(self.smallest[1], Refuted)):
+                raise _Enough
+            return
+        self.smallest = trial, error
+        # A Refuted has just written its trace, so the search may end here, but not after a case that passed.
+        if self.shrinks < 0 or _is_final(error):
+            raise _Enough
+        raise _Failed
+
+
+def _is_final(error: BaseException) -> bool:
+    """Whether a smaller case would say nothing new, or would take as long again."""
+    final = (NotImplementedError, NotWritten, NeverEnds, TimeLimit, MemoryError)
+    return isinstance(error, final) or isinstance(error.__cause__, final)
+
+
+def _settings(cases: int) -> hypothesis.settings:
+    """All of them are given, so that no profile and no variable of the environment changes a mark."""
+    return hypothesis.settings(
+        max_examples=cases,
+        database=None,
+        deadline=None,
+        derandomize=False,
+        phases=(Phase.generate, Phase.shrink),
+        print_blob=False,
+        report_multiple_bugs=False,
+        suppress_health_check=list(HealthCheck),
+        verbosity=Verbosity.quiet,
+    )
+
+
+@contextmanager
+def _only_the_pools() -> Iterator[None]:
+    """Keep hypothesis from reading constants out of the loaded modules, and from writing a folder.
+
+    It would mix the numbers and texts of every loaded file into its values, the student's file among them. Then a
+    comment could change a mark. There is no setting for this, so its function is replaced for the time of the search.
+    """
+    module: Any = providers
+    constants, home = module._get_local_constants, vars(configuration).get("__hypothesis_home_directory")
+    module._get_local_constants = module.Constants
+    configuration.set_hypothesis_home_dir(os.devnull)
+    try:
+        yield
+    finally:
+        module._get_local_constants = constants
+        configuration.set_hypothesis_home_dir(home)

@@ -1,0 +1,391 @@
+"""The promises of lesson 04. The server of the student is the last one, which begins as a follower."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.backlog import LONG
+from consensus_lab.grading.promises.protocols.paxos import NUMBERS, ballots
+from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.kernel import Address
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.multi_paxos import cast
+from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put, Store, execute
+from consensus_lab.protocols.multi_paxos.messages import (
+    NOOP,
+    Accept,
+    Accepted,
+    Ballot,
+    CatchUp,
+    Chosen,
+    Command,
+    Commit,
+    Confirm,
+    Confirmed,
+    Decisions,
+    LeaderSilent,
+    Nack,
+    Promise,
+    Reply,
+    Request,
+    Snapshot,
+    State,
+)
+
+CLIENTS = ("c1", "c2", "c10")
+OPERATIONS: tuple[Operation, ...] = (
+    *(Add("x", 1), Put("y", "red"), Get("x"), Add("x", -1), Put("a", ""), Put("x", 0)),
+    *(Add("n10", 0), Put("n9", None), Get("z")),
+    *(Put(" a ", " "), Put("0", "None"), Put("a", "\x00")),
+)
+RED, BLUE = Request("c1", 1, Put("x", "red")), Request("c2", 1, Put("x", "blue"))
+COMMANDS: tuple[Command, ...] = (RED, BLUE, NOOP, Request("c1", 2, Get("x")))
+
+
+def last_server(trial: Trial, size: int = 3, clients: int = 0, **parameters: Any) -> Alone:
+    return Alone(trial, cast(size, clients, wishes=(), server=trial.kind, **parameters), f"s{size}")
+
+
+def _servers(node: Alone) -> list[Address]:
+    return [other for other in node.others if other.startswith("s")]
+
+
+def stands(node: Alone) -> Ballot:
+    """Let the server ask for promises in a ballot above all that the cases use, and count its own."""
+    with node.quietly():
+        if _servers(node):
+            node.hears("s1", Nack(Ballot(1, node.me), Ballot(NUMBERS[-1], "s1")))
+            node.fires(LeaderSilent())
+        node.hears_itself()
+    ballot: Ballot = node.process.ballot
+    return ballot
+
+
+def proposes_the_highest_votes(trial: Trial) -> None:
+    """P2c in each slot, and a no-op where no vote is reported."""
+    size = pick(trial, (3, 4, 5, 7, 9))
+    trial.given("with {count} servers", count=size)
+    node = last_server(trial, size)
+    earlier = ballots(trial, 3, ("s1", "s2"))
+    proposals = [
+        [Accept(each, slot, pick(trial, COMMANDS), pick(trial, range(slot))) for each in earlier]
+        for slot in (1, 2, 3, 4)
+    ]
+    own = [vote for row in proposals if (vote := pick(trial, (None, None, *row)))]
+    for vote in sorted(own, key=lambda vote: vote.ballot):
+        node.hears(vote.ballot.proposer, vote)
+    ballot, told, applied = stands(node), own, node.process.applied
+    for server in shuffled(trial, _servers(node))[: size // 2]:
+        votes = tuple(vote for row in proposals if (vote := pick(trial, (None, *row))))
+        node.hears(server, Promise(ballot, votes, None))
+        told += votes
+    proposes_for_each_slot(trial, node, told, applied)
+
+
+def proposes_for_each_slot(trial: Trial, node: Alone, told: list[Accept], applied: int) -> None:
+    """In its last step a new leader has proposed what these votes demand, for all slots after `applied`."""
+    proposed = {accept.slot: accept.command for accept in node.turn.sent(Accept)}
+    for slot in range(applied + 1, max((vote.slot for vote in told), default=0) + 1):
+        highest = max((vote for vote in told if vote.slot == slot), key=lambda vote: vote.ballot, default=None)
+        trial.require(
+            proposed.get(slot) == (highest.command if highest else NOOP),
+            "it chose {command} for slot {slot}, where the highest vote is {vote}. That vote may be chosen already, so "
+            "its command must be proposed. Without a vote, NOOP fills the slot.",
+            command=Short(proposed.get(slot)),
+            slot=slot,
+            vote=Short(highest),
+        )
+
+
+def _applies(node: Alone, log: Sequence[Command], before: int, least: int, most: int, why: str = "") -> int:
+    """In its last step the server has applied the log after `before`, up to a slot within these limits. Returns it."""
+    last = before + len(node.turn.decided)
+    for slot, decided in enumerate(node.turn.decided, before + 1):
+        due = Chosen(slot, log[slot - 1]) if slot <= len(log) else None
+        if decided != due:
+            what = tr("It applied {found}, but the log has {due} there.", found=Short(decided), due=Short(due))
+            node.must(False, f"{what} {why or tr('All replicas must apply the chosen commands once and in order.')}")
+    node.must(last <= most, tr("It cannot know yet that slot {slot} is chosen.", slot=last))
+    node.must(last >= least, tr("It knows the chosen commands up to slot {slot}, and must apply them now.", slot=least))
+    node.has("applied", last, tr("It must be the last slot that was applied."))
+    return last
+
+
+def _before_the_gap(slots: set[int]) -> int:
+    return min(set(range(1, len(slots) + 2)) - slots) - 1
+
+
+class _Leaders:
+    """Each leader knows the log up to some slot, and a later leader knows at least as much. It has proposed the chosen
+    commands up to there, and perhaps others after that.
+    """
+
+    def __init__(self, trial: Trial, slots: int) -> None:
+        self.log = [pick(trial, COMMANDS) for _ in range(slots)]
+        self.ballots = ballots(trial, pick(trial, (1, 2, 2, 3)), ("s1", "s2", "s3"))
+        earlier = sorted(pick(trial, (0, 0, 1, 2)) for _ in self.ballots[1:])
+        self.knows = dict(zip(self.ballots, [*earlier, len(self.log)], strict=True))
+
+    def news(self, ballot: Ballot, slot: int, committed: int) -> Accept | Commit:
+        """The proposal for this slot. For slot 0, only the news of what is chosen."""
+        if not slot:
+            return Commit(Ballot(*ballot), committed)
+        command = self.log[slot - 1] if slot <= self.knows[ballot] else Request("c3", slot, Put("x", ballot.number))
+        return Accept(ballot, slot, command, min(committed, slot - 1))
+
+    def in_any_order(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
+        """Their messages arrive in any order, or never."""
+        for number in range(12):
+            ballot, slot = pick(trial, self.ballots[: 1 + number // 3][-2:]), pick(trial, (1, 2, 3, 4, 0, 0))
+            yield self.news(ballot, slot, pick(trial, range(self.knows[ballot] + 1)))
+
+    def slot_by_slot(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
+        """Each slot has a new vote, an old one or none, and is known to be chosen or not. Then comes the news.
+
+        Messages in any order seldom leave such a mixture, because the first slots are soon applied. A gap hides
+        all after it, so it is drawn apart.
+        """
+        old, new = self.ballots[0], self.ballots[-1]
+        kinds = (*[(new, False), (None, True)] * 2, (new, False), (old, True), (new, True))
+        last = len(self.log)
+        slots = {slot: pick(trial, kinds) for slot in range(1, last + 1)}
+        if gap := pick(trial, (0, 0, *slots)):
+            slots[gap] = pick(trial, (None, old)), False
+        for ballot, slot in sorted((ballot, slot) for slot, (ballot, _) in slots.items() if ballot):
+            yield self.news(ballot, slot, 0)
+        yield from (Decisions(slot, (self.log[slot - 1],), slot) for slot, (_, known) in slots.items() if known)
+        yield self.news(new, pick(trial, (0, 0, last)), pick(trial, (last, last, *slots)))
+
+
+def relies_on_this_ballot(trial: Trial) -> None:
+    """Votes in the ballot of the news are applied as far as they are chosen, and no other command ever is."""
+    messages, slots = pick(trial, ((_Leaders.in_any_order, 4), (_Leaders.slot_by_slot, 6)))
+    node, leaders = last_server(trial, 4, snapshot_every=pick(trial, (0, 0, 2))), _Leaders(trial, slots)
+    learns(trial, node, leaders.log, messages(leaders, trial))
+
+
+def learns(trial: Trial, node: Alone, log: Sequence[Command], messages: Iterable[Accept | Commit | Decisions]) -> None:
+    """Deliver these messages about this log, and judge after each what the server has learned and applied."""
+    votes: dict[int, Ballot] = {}
+    chosen: set[int] = set()  # the slots of which it was told that they are chosen
+    applied = 0
+    why = tr("Only a vote in the ballot of the news is sure to be for the chosen command.")
+    for news in messages:
+        sure = {*range(1, applied + 1), *node.process.decisions}
+        if isinstance(news, Decisions):
+            chosen.add(news.committed)
+            node.hears("s1", news)
+        else:
+            if isinstance(news, Accept) and news.ballot >= node.process.promised:
+                votes[news.slot] = news.ballot
+            chosen.update(range(1, news.committed + 1))
+            sure.update(slot for slot, ballot in votes.items() if ballot == news.ballot and slot <= news.committed)
+            node.hears(news.ballot.proposer, news)
+        applied = _applies(node, log, applied, _before_the_gap(sure), _before_the_gap(chosen), why)
+        for known, command in node.process.decisions.items():
+            is_chosen = known in chosen and command == log[known - 1]
+            trial.require(
+                is_chosen,
+                "it put {command} into self.decisions for slot {slot}. That is not known to be chosen there.",
+                command=Short(command),
+                slot=known,
+            )
+
+
+def applies_in_order(trial: Trial) -> None:
+    """Decisions come in any order and twice. Those without a gap before them are applied at once."""
+    every = pick(trial, (0, 0, 2, 3))
+    node = last_server(trial, snapshot_every=every)
+    log = [pick(trial, COMMANDS) for _ in range(4)] * pick(trial, (1, 3, 10))
+    known: set[int] = set()
+    applied = 0
+    for _ in range(6):
+        first = pick(trial, range(max(1, applied - 1), min(len(log), applied + 4) + 1))
+        commands = tuple(log[first - 1 :][: pick(trial, (1, 2, 3, len(log)))])
+        node.hears("s1", Decisions(first, commands, len(log)))
+        known.update(range(first, first + len(commands)))
+        applied = _applies(node, log, applied, _before_the_gap(known), _before_the_gap(known))
+        kept = {slot: log[slot - 1] for slot in known if slot > node.process.snapshot.slot}
+        node.has("decisions", kept, tr("Applied commands must stay there, because other replicas ask for them."))
+    node.hears("s2", CatchUp(1))
+
+
+def catches_up(trial: Trial, votes: bool, count: int = LONG) -> None:
+    """A long backlog, of its own votes or of decisions behind a gap, is applied in one step."""
+    node, log, ballot = last_server(trial), [NOOP] * count, Ballot(1, "s1")
+    trial.given("with a backlog of {count} items", count=count)
+    with node.quietly():
+        for slot in range(1, count + 1) if votes else ():
+            node.hears("s1", Accept(ballot, slot, NOOP, 0))
+        if not votes:
+            node.hears("s1", Decisions(2, tuple(log[1:]), count))
+    node.hears("s1", Commit(ballot, count) if votes else Decisions(1, (NOOP,), count))
+    _applies(node, log, 0, count, count)
+
+
+@dataclass
+class _Machine:
+    """A log of requests as clients make them, with repetitions and no-ops, and the state after it."""
+
+    log: list[Command] = field(default_factory=list)
+    store: Store = field(default_factory=dict)
+    table: dict[Address, Reply] = field(default_factory=dict)
+
+    def next_command(self, trial: Trial) -> Command:
+        """A new request, an earlier one again, or a no-op. A client's numbers may have gaps, and often pass 9."""
+        what = pick(trial, ("new", "new", "new", "again", "again", "nothing"))
+        if what != "new":
+            return pick(trial, self.log) if what == "again" and self.log else NOOP
+        client = pick(trial, CLIENTS)
+        last = self.table[client].number if client in self.table else pick(trial, (0, 8, 256))
+        return Request(client, last + pick(trial, (1, 1, 2)), pick(trial, OPERATIONS))
+
+    def apply(self, command: Command) -> None:
+        self.log.append(command)
+        if isinstance(command, Request):
+            last = self.table.get(command.client)
+            if last is None or last.number < command.number:
+                result = execute(self.store, command.operation)
+                self.table[command.client] = Reply(command.client, command.number, result, len(self.log))
+
+    def is_that_of(self, node: Alone) -> None:
+        why = tr("A request takes effect once, and never after a later one of its client.")
+        node.has("store", self.store, why)
+        why = tr("It holds the reply to each client's latest request, with the slot in which that took effect.")
+        node.has("client_table", self.table, why)
+
+
+def performs_once(trial: Trial) -> None:
+    """Store and client table follow the log, and the reply is the table's."""
+    node, machine = last_server(trial), _Machine()
+    for slot in range(1, 10):
+        command = machine.next_command(trial)
+        before = node.process.clone()
+        node.hears("s1", Decisions(slot, (command,), slot))
+        machine.apply(command)
+        machine.is_that_of(node)
+        if isinstance(command, Request):  # a follower does not send the reply, so the rule is asked once more
+            before.applied = slot
+            reply, due = before.perform(command), machine.table[command.client]
+            trial.require(
+                reply == due,
+                "it returned {reply}, and not {due}. A client that asks again must get the same answer.",
+                reply=Short(reply),
+                due=Short(due),
+            )
+
+
+def snapshots_the_state(trial: Trial) -> None:
+    """A snapshot holds the slot, the store and the client table, and changes nothing."""
+    every = pick(trial, (1, 2, 3))
+    trial.given("with snapshot_every = {count}", count=every)
+    node, machine = last_server(trial, snapshot_every=every), _Machine()
+    for slot in range(1, 10):
+        command = machine.next_command(trial)
+        turn = node.hears("s1", Decisions(slot, (command,), slot))
+        machine.apply(command)
+        replies = tuple(machine.table[client] for client in sorted(machine.table))
+        due = Snapshot(slot, tuple(sorted(machine.store.items())), replies)
+        why = tr("The log is deleted now, so the snapshot must hold the whole state, sorted: {due}.", due=Short(due))
+        node.must(slot % every or turn.written == [due], why)
+        machine.is_that_of(node)
+        if slot % every:  # so that the log is not deleted yet
+            node.asked("make_snapshot")
+
+
+class _Reads:
+    """A leader whose predecessor left commands in the first slots, and the messages that are on their way to it."""
+
+    def __init__(self, trial: Trial) -> None:
+        size, self.recovered = pick(trial, (3, 2, 4, 5, 1)), pick(trial, (0, 1, 2, 3))
+        self.recovered *= size > 1
+        trial.given("with {count} servers and self.recovered = {slot}", count=size, slot=self.recovered)
+        self.node = node = last_server(trial, size, 4, reads="index")
+        self.needed = size // 2  # confirmations besides its own
+        self.coming: list[tuple[Address, Any]] = []
+        self.waiting: dict[Request, int] = {}  # for each read, the last round that began before it came
+        self.due: dict[Request, tuple[int, int]] = {}  # the round that a read began, and the last slot proposed by then
+        self.confirmed: dict[Address, int] = {}
+        self.round = 0
+        if self.recovered > 1 and pick(trial, (False, True)):
+            node.hears("s1", Decisions(1, COMMANDS[:1], 1))
+        ballot = stands(node)
+        votes = tuple(Accept(Ballot(1, "s1"), slot + 1, COMMANDS[slot], 0) for slot in range(self.recovered))
+        with node.quietly():
+            for server in _servers(node)[: self.needed]:
+                self.deliver(server, Promise(ballot, votes, None))
+        assert node.process.state is State.LEADING
+
+    def deliver(self, sender: Address, message: Any) -> None:
+        node = self.node
+        is_read = isinstance(message, Request) and isinstance(message.operation, Get)
+        if is_read:
+            self.waiting.setdefault(message, self.round)
+        if isinstance(message, Confirmed):
+            self.confirmed[sender] = max(self.confirmed.get(sender, 0), message.round)
+        turn = node.hears(sender, message)
+        node.must(not (is_read and turn.written), tr("A read needs no slot and no disk."))
+        for to, said, *_ in turn.left:
+            if isinstance(said, Confirm):
+                self.round = max(self.round, said.round)
+                self.coming.append((to, Confirmed(said.ballot, said.round)))
+            elif isinstance(said, Accept | Accepted):
+                self.coming.append((to, Accepted(said.ballot, said.slot)))
+            elif isinstance(said, Reply) and said.client != "c3":
+                self._judge(to, said)
+        if is_read and (turn.sent(Confirm) or not self.needed):
+            self.due[message] = self.round, node.process.next_slot - 1
+        for read in filter(self._is_due, self.waiting):
+            why = tr("A majority has confirmed its round, and all slots before it are applied.")
+            node.must(False, tr("{read} must be answered now. {why}", read=Short(read), why=why))
+
+    def _is_due(self, read: Request) -> bool:
+        if read not in self.due:
+            return False
+        own_round, slot = self.due[read]
+        confirmations = sum(number >= own_round for number in self.confirmed.values())
+        return confirmations >= self.needed and self.node.process.applied >= slot
+
+    def _judge(self, to: Address, reply: Reply) -> None:
+        node, read = self.node, Request(to, reply.number, Get("x"))
+        node.must(read in self.waiting and reply.client == to, tr("Only a client that waits gets an answer, once."))
+        before = self.waiting.pop(read)
+        node.must(
+            sum(number > before for number in self.confirmed.values()) >= self.needed,
+            tr("No majority has confirmed a round that began after this read came. Another server may lead by now."),
+        )
+        why = tr(
+            "Earlier leaders may have answered writes up to slot {slot}, so this value may be old.", slot=self.recovered
+        )
+        node.must(reply.slot >= self.recovered and reply.result == node.process.store.get("x"), why)
+
+
+def reads_are_fresh(trial: Trial) -> None:
+    """A read is answered after a round of its own and the recovered slots, and then without fail."""
+    reads = _Reads(trial)
+    for number in range(1, 11):
+        what = pick(trial, ("read", "deliver", "deliver", "read", "deliver", "lose", "write"))
+        if what == "read":
+            client = pick(trial, ("c1", "c2", "c4"))
+            again = [read for read in reads.waiting if read.client == client]
+            reads.deliver(client, again[0] if again else Request(client, number, Get("x")))
+        elif what == "write":
+            reads.deliver("c3", Request("c3", number, Put("y", number)))
+        elif what == "lose":
+            reads.coming = [(sender, each) for sender, each in reads.coming if not isinstance(each, Confirmed)]
+            for read in list(reads.waiting):
+                reads.deliver(read.client, read)
+        elif reads.coming:
+            reads.deliver(*reads.coming.pop(pick(trial, range(len(reads.coming)))))
+    for message in subset(trial, reads.coming[:4]):
+        reads.coming.remove(message)
+        reads.deliver(*message)
+    while reads.coming:
+        reads.deliver(*reads.coming.pop())
+    why = tr(
+        "Every message that was not lost has arrived, but {reads} got no answer.", reads=Short(list(reads.waiting))
+    )
+    reads.node.must(not reads.waiting, why)

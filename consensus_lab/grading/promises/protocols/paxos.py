@@ -1,0 +1,208 @@
+"""The promises of lesson 03."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.kernel import CLIENT
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.paxos import cast
+from consensus_lab.protocols.paxos.messages import (
+    BOTTOM,
+    Accept,
+    Accepted,
+    Ballot,
+    Decided,
+    Nack,
+    Overdue,
+    Prepare,
+    Promise,
+    Propose,
+)
+
+PROPOSERS = ("p1", "p2", "p3")
+NUMBERS = (1, 2, 3, 9, 10, 11, 257)
+VALUES = ("red", "blue", "", 0, "green", *pools.LIKE_NOTHING)
+
+
+def ballots(trial: Trial, count: int, proposers: tuple[str, ...] = PROPOSERS) -> list[Ballot]:
+    """So many different ballots in rising order. Often two have the same number."""
+    numbers = NUMBERS[pick(trial, range(len(NUMBERS) - 2)) :][: pick(trial, (2, 3))]
+    rest = [Ballot(number, proposer) for number in numbers for proposer in proposers]
+    return sorted(rest.pop(pick(trial, range(len(rest)))) for _ in range(min(count, len(rest))))
+
+
+def _requests(trial: Trial, node: Alone) -> Iterator[tuple[Prepare | Accept, Ballot, Accept | None]]:
+    """Deliver requests in any order, with crashes between them. Yields each with the promise and the vote before it."""
+    proposals = [Accept(ballot, pick(trial, VALUES)) for ballot in ballots(trial, 5)]
+    promised, accepted = BOTTOM, None
+    for number in range(10):
+        if pick(trial, (False,) * 7 + (True,)):
+            node.restarts()
+        proposal = pick(trial, proposals[: 2 + number // 2])  # or the highest would come early, and refuse all others
+        requests: tuple[Prepare | Accept, ...] = Prepare(Ballot(*proposal.ballot)), proposal
+        request = pick(trial, requests)
+        node.hears(proposal.ballot.proposer, request)
+        yield request, promised, accepted
+        if request.ballot >= promised:
+            promised, accepted = request.ballot, request if isinstance(request, Accept) else accepted
+        node.has("promised", promised, tr("It must remember its highest promise, and a vote is a promise, too."))
+        node.has("accepted", accepted, tr("It must remember its latest vote, because that value may be chosen."))
+
+
+def foresees(trial: Trial) -> None:
+    """The prediction is the acceptor's answer."""
+    node = Alone(trial, cast(3, acceptor=trial.kind), "a1")
+    for request, _, _ in _requests(trial, node):
+        for surprise in node.process.surprises:
+            trial.fail(
+                "it predicted {foreseen}, but the answer is {answered}. An acceptor promises only a higher ballot, "
+                "and accepts unless it has promised a higher one.",
+                foreseen=Short(surprise.foreseen),
+                answered=Short(surprise.answered),
+            )
+        higher = Ballot(request.ballot.number + 1, "p1")
+        for question in (request, Prepare(higher), Accept(higher, "red")):
+            node.asked("foresee", question)
+
+
+def acceptor_keeps_its_word(trial: Trial) -> None:
+    """Phases 1b and 2b: what is answered, to whom, and what is on disk by then."""
+    players = cast(3, 3, pick(trial, (1, 2, 3)), acceptor=trial.kind)
+    node = Alone(trial, players, "a1", slow=True)
+    for request, promised, accepted in _requests(trial, node):
+        turn, ballot = node.turn, request.ballot
+        answer = Promise(ballot, accepted) if isinstance(request, Prepare) else Accepted(ballot, request.value)
+        answers = turn.sent(Promise, Accepted)
+        if ballot < promised:
+            why = tr("It has promised {ballot}, so it must refuse every lower ballot.", ballot=Short(promised))
+            node.must(not answers and not turn.written, why)
+            continue
+        repeated = ballot == promised if isinstance(request, Prepare) else request == accepted
+        receivers = {ballot.proposer} if isinstance(request, Prepare) else node.process.learners
+        if answers and isinstance(request, Prepare):
+            why = tr("The promise must be {answer}, with its latest vote: that may be chosen.", answer=Short(answer))
+            node.must(set(answers) == {answer}, why)
+        why = tr("A vote costs one forced write, because its record is a promise, too. A second one costs time.")
+        node.must(isinstance(request, Prepare) or turn.forced <= 1, why)
+        node.must(
+            (repeated and not answers) or (set(answers) == {answer} and turn.receivers(answer) >= receivers),
+            tr("No promise forbids it, so {nodes} must get {answer}.", nodes=Short(receivers), answer=Short(answer)),
+        )
+        vote = request if isinstance(request, Accept) else accepted
+        for after_a_crash in map(node.restored, turn.disks(answer)[:1]):
+            kept = (after_a_crash.promised, after_a_crash.accepted) == (ballot, vote)
+            node.must(kept, tr("Others rely on this answer, so it must not leave before its record is on disk."))
+    node.restarts()
+
+
+def proposes_the_highest_vote(trial: Trial) -> None:
+    """P2c, in one ballot after another."""
+    size, own = pick(trial, (3, 1, 2, 4, 5, 7, 9, 10, 11)), pick(trial, VALUES)
+    trial.given("with {count} acceptors and the client's value {value}", count=size, value=Short(own))
+    node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
+    acceptors = _outbid(node, own)
+    for _ in range(3):
+        with node.quietly():
+            node.fires(Overdue())
+        votes = [None, *(Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
+        told = {acceptor: pick(trial, votes) for acceptor in shuffled(trial, acceptors)[: size // 2 + 1]}
+        _proposes(node, told, own)
+
+
+RISING = (Ballot(9, "p3"), Ballot(10, "p2"), Ballot(10, "p3"))
+VOTES = pools.mixtures((None, *map(Accept, RISING, ("red", "blue", ""))))
+
+
+def proposes_after(trial: Trial, votes: tuple[Accept | None, ...]) -> None:
+    """The same for a majority that reports these votes."""
+    size = 2 * len(votes) - 1
+    trial.given("with {count} acceptors and the client's value {value}", count=size, value="green")
+    node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
+    acceptors = _outbid(node, "green")
+    with node.quietly():
+        node.fires(Overdue())
+    _proposes(node, dict(zip(acceptors, votes, strict=False)), "green")
+
+
+def _outbid(node: Alone, own: object) -> list[str]:
+    """Let a proposer learn of a ballot above all that the cases use. Returns the acceptors."""
+    with node.quietly():
+        node.hears(CLIENT, Propose(own))
+        node.hears("a1", Nack(node.process.ballot, Ballot(NUMBERS[-1], "p2")))
+    return [other for other in node.others if other.startswith("a")]
+
+
+def _proposes(node: Alone, told: dict[str, Accept | None], own: object) -> None:
+    ballot = node.process.ballot
+    for acceptor, vote in told.items():
+        node.hears(acceptor, Promise(ballot, vote))
+    proposed = set(node.turn.sent(Accept))
+    if highest := max(filter(None, told.values()), key=lambda vote: vote.ballot, default=None):
+        why = tr("The highest vote is {vote}. It may be chosen already, so it must be proposed.", vote=Short(highest))
+        node.must(proposed == {Accept(ballot, highest.value)}, why)
+    else:
+        why = tr("No vote is reported, so it must propose the value that its client wants.")
+        node.must(proposed == {Accept(ballot, own)}, why)
+
+
+def learns_from_a_majority(trial: Trial) -> None:
+    """A value is learned and told exactly when a majority has voted for it in one ballot."""
+    size = pick(trial, (3, 1, 2, 4, 5, 6, 7))
+    trial.given("with {count} acceptors", count=size)
+    node = Alone(trial, cast(3, size, 1, learner=trial.kind), "l1")
+    acceptors, chosen = [other for other in node.others if other.startswith("a")], pick(trial, VALUES)
+    votes: list[tuple[str, Accepted]] = []
+    for ballot in ballots(trial, 3):
+        voters = subset(trial, acceptors)
+        value = chosen if 2 * len(voters) > size else pick(trial, (chosen, *VALUES))
+        votes += [(voter, Accepted(ballot, value)) for voter in (*voters, *subset(trial, voters[:2]))]
+    heard: dict[Ballot, set[str]] = {}
+    learned = False
+    for voter, vote in shuffled(trial, votes):
+        was_chosen = 2 * len(heard.setdefault(vote.ballot, set())) > size
+        heard[vote.ballot].add(voter)
+        turn = node.hears(voter, vote)
+        is_chosen = 2 * len(heard[vote.ballot]) > size
+        if is_chosen and not was_chosen:
+            why = tr(
+                "A majority has voted in {ballot}: its value is chosen, and its proposer must hear that.",
+                ballot=Short(vote.ballot),
+            )
+            node.must(vote.ballot.proposer in turn.receivers(Decided(chosen)), why)
+            node.must(learned or turn.decided, tr("The value is chosen, so the learner must learn it now."))
+        node.must(not (learned and turn.decided), tr("self.learn announces the value only once."))
+        learned |= is_chosen
+        told = [*turn.decided, *(message.value for message in turn.sent(Decided))]
+        why = tr("A value is chosen only when more than half of the acceptors have voted for it in the same ballot.")
+        node.must(all(learned and value == chosen for value in told), why)
+
+
+def never_repeats_a_ballot(trial: Trial) -> None:
+    """Each ballot is its own, higher than all before, and on disk before it is used."""
+    me = pick(trial, PROPOSERS)
+    node = Alone(trial, cast(3, proposer=trial.kind), me)
+    used = seen = BOTTOM
+    node.hears(CLIENT, Propose("red"))
+    for _ in range(7):
+        ballot = node.process.ballot
+        node.must(ballot.proposer == me, tr("A ballot must have this proposer's name, or another could use it, too."))
+        why = tr("It has used {ballot}. With a ballot used twice, two values can be chosen.", ballot=Short(used))
+        node.must(ballot > used, why)
+        node.must(ballot > seen, tr("Acceptors have promised {ballot}, and refuse all below it.", ballot=Short(seen)))
+        why = tr("The ballot must be on disk before Prepare leaves, or after a crash it is used again.")
+        node.must(all(node.restored(disk).ballot >= ballot for disk in node.turn.disks(Prepare(ballot))[:1]), why)
+        used = ballot
+        higher = Ballot(ballot.number + pick(trial, (0, 1, 2, 8)), pick(trial, PROPOSERS))
+        if higher > ballot and higher.proposer != me:
+            node.hears("a1", Nack(ballot, higher))
+            seen = max(seen, higher)
+        if pick(trial, (False, False, True)):
+            node.restarts()
+            seen = BOTTOM
+            node.hears(CLIENT, Propose("blue"))
+        else:
+            node.fires(Overdue())

@@ -1,0 +1,184 @@
+"""The promises of lesson 01."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from consensus_lab.grading.promises import pools
+from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.two_phase_commit import cast
+from consensus_lab.protocols.two_phase_commit.messages import (
+    Abort,
+    Ack,
+    AcksOverdue,
+    Begin,
+    Commit,
+    DecisionOverdue,
+    DecisionRequest,
+    Prepared,
+    State,
+    Verdict,
+    VoteRequest,
+    VotesOverdue,
+    Yes,
+)
+from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN
+
+COORDINATOR = "coordinator"
+TRANSACTIONS = ("T1", "T2", "T10")
+
+
+def undecided(node: Alone, why: str) -> None:
+    """In its last step the node has not decided, written or sent a verdict."""
+    turn = node.turn
+    written = [record for record in turn.written if isinstance(record, Verdict)]
+    node.must(not (turn.decided or turn.sent(Commit, Abort) or written), why)
+
+
+def concluded(node: Alone, verdict: Verdict, receivers: Iterable[Address], why: str) -> None:
+    """In its last step the node has decided this, and sent it to these nodes when it was on disk."""
+    turn = node.turn
+    node.must(set(turn.decided) == {verdict} and set(turn.sent(Commit, Abort)) <= {verdict}, why)
+    node.must(turn.waits(verdict, verdict), tr("The decision must be on disk first, or a crash could reverse it."))
+    node.must(turn.receivers(verdict) >= set(receivers), tr("Every participant must be sent the decision."))
+
+
+def begun(trial: Trial, node: Alone) -> str:
+    """Let a coordinator ask for votes. Returns the transaction."""
+    tx = pick(trial, TRANSACTIONS)
+    trial.given("with the participants {nodes}", nodes=", ".join(node.others))
+    with node.quietly():
+        node.hears(CLIENT, Begin(tx))
+    return tx
+
+
+def commits_with_all_votes(trial: Trial) -> None:
+    """Commit comes with the last participant's yes, however often the others' arrive."""
+    node = Alone(trial, cast(trial.draw(pools.sizes), coordinator=trial.kind), COORDINATOR)
+    tx, order = begun(trial, node), shuffled(trial, node.others)
+    for count, voter in enumerate(order[:-1], 1):
+        for sender in (voter, *subset(trial, order[:count][-2:])):
+            node.hears(sender, Yes(tx))
+            undecided(node, tr("{node} has not voted, and may still say no.", node=order[-1]))
+            node.runs(VotesOverdue(tx), None, tr("A vote is missing, so VotesOverdue must keep running."))
+            trial.require(
+                VotesOverdue(tx) not in node.turn.timers,
+                "it set VotesOverdue again. Then each repeated vote makes all participants hold their locks longer.",
+            )
+    node.hears(order[-1], Yes(tx))
+    concluded(node, Commit(tx), order, tr("All have voted yes, so it must decide Commit, and nothing else."))
+    again = tr("It has decided already, and must not write the decision again.")
+    node.must(node.turn.written == node.turn.decided == [Commit(tx)], again)
+    turn = node.hears(pick(trial, order), Yes(tx))
+    node.must(not turn.written and not turn.decided, again)
+    _tells_until_all_know(trial, node, Commit(tx))
+
+
+def _tells_until_all_know(trial: Trial, node: Alone, verdict: Verdict) -> None:
+    missing = shuffled(trial, node.others)
+    while missing:
+        if pick(trial, (False, True)):
+            why = tr("{nodes} may have missed the decision, and must be sent it again.", nodes=", ".join(missing))
+            turn = node.fires(AcksOverdue(verdict.tx), why)
+            node.must(turn.receivers(verdict) >= set(missing), why)
+        node.hears(missing.pop(), Ack(verdict.tx))
+    node.has("state", State.DONE, tr("All have acknowledged the decision, so the transaction is over."))
+
+
+def _participant(trial: Trial) -> tuple[Alone, str, str]:
+    tx, value = pick(trial, TRANSACTIONS), pick(trial, ("old", "T0", "", *pools.LIKE_NOTHING))
+    trial.given("with the value {value}", value=Short(value))
+    return Alone(trial, cast(participant=trial.kind), pick(trial, ("p1", "p2")), tx=tx, value=value), tx, value
+
+
+def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
+    """A participant in doubt holds the lock and the new value, and can still go either way."""
+    why = tr("Until the decision comes, the resource is locked and has the new value.")
+    for name, value in (("state", State.READY), ("lock", tx), ("value", tx)):
+        node.has(name, value, why)
+    verdict = pick(trial, (Abort, Commit))(tx)
+    node.hears(COORDINATOR, verdict)
+    node.has(
+        "value", old if verdict == Abort(tx) else tx, tr("Commit keeps the new value, and Abort restores the old.")
+    )
+
+
+def promises_on_disk(trial: Trial) -> None:
+    """Yes leaves when undo and redo are on disk."""
+    node, tx, old = _participant(trial)
+    turn, record = node.hears(COORDINATOR, VoteRequest(tx)), Prepared(tx, old, tx)
+    node.must(turn.receivers(Yes(tx)) == {COORDINATOR}, tr("The coordinator must get Yes, or it aborts."))
+    undecided(node, tr("A participant that has voted yes must not decide alone."))
+    why = tr("{record} must be on disk before Yes leaves, or a crash breaks the promise.", record=Short(record))
+    node.must(turn.waits(Yes(tx), record), why)
+    node.must(turn.written == [record], tr("One record is enough, and each forced write costs time."))
+    _waits_for_the_decision(node, tx)
+    if pick(trial, (False, True)):
+        node.restarts()
+    _obeys(trial, node, tx, old)
+
+
+def _waits_for_the_decision(node: Alone, tx: str) -> None:
+    why = tr("DecisionOverdue must fire after DECISION_WITHIN seconds, because a message may be lost.")
+    node.runs(DecisionOverdue(tx), DECISION_WITHIN, why)
+
+
+def keeps_asking(trial: Trial) -> None:
+    """However long it takes, a participant in doubt only asks."""
+    node, tx, old = _participant(trial)
+    node.hears(COORDINATOR, VoteRequest(tx))
+    crash = pick(trial, (-1, 0, 1, 2))
+    for number in range(pick(trial, (1, 2, 3, 12, 101))):
+        turn = node.restarts() if number == crash else node.fires(DecisionOverdue(tx))
+        undecided(node, tr("A participant that has voted yes must not decide alone."))
+        node.must(COORDINATOR in turn.receivers(DecisionRequest(tx)), tr("It must ask the coordinator each time."))
+        _waits_for_the_decision(node, tx)
+        node.has("lock", tx, tr("Until the decision comes, the resource is locked and has the new value."))
+    _obeys(trial, node, tx, old)
+
+
+def resumes(trial: Trial) -> None:
+    """After each crash the verdict on disk is announced, and sent until all have acknowledged it."""
+    node = Alone(trial, cast(trial.draw(pools.sizes), coordinator=trial.kind), COORDINATOR)
+    tx = begun(trial, node)
+    verdicts: tuple[Verdict, ...] = Commit(tx), Abort(tx)
+    verdict = pick(trial, verdicts)
+    trial.given(
+        "with {verdict} on disk and the participants {nodes}", verdict=Short(verdict), nodes=", ".join(node.others)
+    )
+    with node.quietly():
+        for voter in node.others if verdict == Commit(tx) else ():
+            node.hears(voter, Yes(tx))
+        if verdict == Abort(tx):
+            node.fires(VotesOverdue(tx))
+    for _ in range(pick(trial, (1, 2))):
+        for participant in subset(trial, node.others[1:3]):
+            node.hears(participant, Ack(tx))
+        node.restarts()
+        concluded(node, verdict, node.others, tr("It must announce the decision on its disk, and no other."))
+    _tells_until_all_know(trial, node, verdict)
+
+
+def aborts_for_good(trial: Trial) -> None:
+    """The peer hears Abort, and no Yes ever follows."""
+    tx, size = pick(trial, TRANSACTIONS), trial.draw(pools.sizes) + 1
+    players = cast(size, variant="cooperative", participant=trial.kind)
+    me, asker, *_ = shuffled(trial, players.addresses[1:])
+    trial.given("at {node}, which has not voted", node=me)
+    node = Alone(trial, players, me, tx=tx, willing=pick(trial, (True, False)))
+    turn = node.hears(asker, DecisionRequest(tx))
+    node.must(
+        asker in turn.receivers(Abort(tx)), tr("Nobody can have committed, so the one that asks must hear Abort.")
+    )
+    node.must(set(turn.decided) == {Abort(tx)}, tr("It must decide Abort itself, too."))
+    node.must(set(turn.sent(Commit, Abort, Yes)) == {Abort(tx)}, tr("After this Abort it must never vote yes."))
+    why = tr("The decision belongs on its disk, and only a forced write is sure to get there.")
+    node.must(Abort(tx) in node.disk, why)
+    if pick(trial, (False, True)):
+        node.restarts()
+    turn = node.hears(COORDINATOR, VoteRequest(tx))
+    node.must(not turn.sent(Yes), tr("After this Abort it must never vote yes."))
+    node.has("state", State.ABORT, tr("A node never reverses its decision."))

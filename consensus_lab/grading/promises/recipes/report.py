@@ -1,0 +1,214 @@
+"""Tells a game that a recipe has lost: the rule, the case, what happened and why that is bad. Then it plays the game
+again in a `World`, so that the screen can open it.
+"""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import reduce
+from itertools import groupby
+from pathlib import Path
+from typing import Any, NamedTuple, NoReturn
+from weakref import WeakKeyDictionary
+
+from consensus_lab.grading.findings import Finding, NeverEnds, Refuted
+from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.promises.recipes.game import Game
+from consensus_lab.grading.promises.recipes.promise import Broken
+from consensus_lab.grading.promises.recipes.run import Run, Step
+from consensus_lab.grading.recipe_checks import LIBRARY, not_written
+from consensus_lab.kernel import Cast
+from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.sim import Choice, Deliver, Impossible, RuleFailed, Sync, World, WorldStep
+from consensus_lab.sim.faults import Crash, Reset
+from consensus_lab.sim.moves import Fire, Submit
+from consensus_lab.sim.pickers import Seeded
+from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZookeeperError
+from consensus_lab.zookeeper.simulation.cast import SERVER, cast
+from consensus_lab.zookeeper.simulation.messages import Slept
+from consensus_lab.zookeeper.simulation.recipe_errors import RecipeMistake
+
+MOST_CLAUSES = 8
+_AT_FIRST: WeakKeyDictionary[type, dict[str, str]] = WeakKeyDictionary()
+
+
+class Retold(NamedTuple):
+    """A run in sentences, in place of its last steps. `rounds` has the round on the board of each step, from 0."""
+
+    how: str
+    lines: list[str]
+    rounds: Mapping[int, int]
+
+
+@dataclass(frozen=True)
+class _Told(Finding):
+    """Its claim is the whole first line, which names the case instead of a step."""
+
+    lines: tuple[str, ...] = ()
+
+    def retold(self, retold: Retold) -> _Told:
+        """With these sentences. What was printed gets the numbers of rounds, too."""
+        printed: dict[int, str] = {}
+        for step, text in self.printed.items():
+            at = retold.rounds.get(min(step, len(self.steps)) - 1, 0)
+            printed[at] = "\n".join([*printed.get(at, "").splitlines(), *text.splitlines()])
+        return replace(self, how=retold.how, lines=tuple(retold.lines), printed=dict(sorted(printed.items())))
+
+    def _trail(self) -> Iterator[str]:
+        return iter(self.lines) if self.lines else super()._trail()
+
+    @property
+    def headline(self) -> str:
+        return self.claim
+
+
+def is_final(error: BaseException | None) -> bool:
+    """Whether a smaller case would say nothing new, or would take as long again."""
+    return isinstance(error, NotImplementedError | TimeLimit | MemoryError)
+
+
+def note_class(kind: type) -> None:
+    """Remember the attributes of a class before its first game. What a recipe stores there outlives a case."""
+    _AT_FIRST.setdefault(kind, _attributes(kind))
+
+
+def _attributes(kind: type) -> dict[str, str]:
+    return {name: repr(value) for name, value in vars(kind).items() if not name.startswith("__")}
+
+
+def _remembered(kind: type) -> str:
+    """A sentence for a recipe that has changed its class, because then the case alone may not fail."""
+    for name, value in _attributes(kind).items():
+        if _AT_FIRST.get(kind, {}).get(name) != value:
+            kept = (
+                "It stores {name} in its class, so all objects share it, also those of earlier cases with other nodes. "
+                "This case alone may not fail."
+            )
+            return " " + tr(kept, name=name)
+    return ""
+
+
+def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | None = None) -> NoReturn:
+    """Raise Refuted, or NotWritten."""
+    __tracebackhide__ = True
+    error = game.error
+    assert error is not None
+    if isinstance(error, NotImplementedError):
+        raise not_written(error, _case(game.run.told)) from None
+    when = tr("when {steps}", steps=_case(game.run.told))
+    headline = tr("{rule} fails {when}: {claim}", rule=rule, when=when, claim=_what(error, game.kind))
+    headline += _remembered(game.kind)
+    played = cast(len(game.run.clients) + 1, recipe=game.kind, caller=game.promise.caller)
+    replay = Replay(played)
+    with Printed(lambda: len(replay.steps) + 1) as printed, rule_limit():
+        replay.play(game.run, last=not is_final(error))
+    how = tr("The smallest case that the adversary found, as a run:")
+    kind = NeverEnds if is_final(error) else Refuted
+    steps = tuple(replay.steps)
+    told = _Told(headline, how, played, Seeded(1), steps, kind, printed=printed.text, grader=game.run.other)
+    (told.retold(retell(game, replay)) if retell and replay.steps else told).refute()
+
+
+def _case(told: list[str]) -> str:
+    """The clauses as one, without repetitions. Of too many, the first and the last are told."""
+    clauses = []
+    for clause, same in groupby(told):
+        count = len(list(same))
+        clauses.append(clause if count == 1 else tr("{what} ({count} times)", what=clause, count=count))
+    if len(clauses) > MOST_CLAUSES:
+        clauses[4:-3] = [tr("{count} more things happen", count=len(clauses) - 7)]
+    *first, last = clauses
+    if not first:
+        return last
+    before = reduce(lambda one, other: tr("{one}, {other}", one=one, other=other), first)
+    return tr("{first} and {last}", first=before, last=last)
+
+
+def _what(error: BaseException, kind: type) -> str:
+    """What happened, and why that is bad."""
+    if isinstance(error, Broken):
+        return str(error)
+    if isinstance(error, TimeLimit | RecipeMistake):
+        return translated(str(error))
+    if isinstance(error, WrongReturn):
+        returned = translated(str(error)).rpartition(" (")[0] or str(error)
+        return tr(
+            "{returned}. Its caller cannot go on: is a return missing, or does a loop give up?", returned=returned
+        )
+    written = [kind, *(base for base in kind.__mro__[1:] if not base.__module__.startswith(LIBRARY))]
+    files = files_of([method for each in written for method in vars(each).values()])
+    own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename in files]
+    raised = f"{type(error).__name__}: {error}".removesuffix(": ")
+    if not own:
+        return tr("the code that called it could not go on with what it returned or left ({error}).", error=raised)
+    place = tr("{file}, line {number}", file=Path(own[-1].filename).name, number=own[-1].lineno)
+    if isinstance(error, ConnectionLoss):
+        lost = "it gave up with ConnectionLoss ({place}). The session still lives, so the call must go on."
+        return tr(lost, place=place)
+    if isinstance(error, SessionExpiredError):
+        expired = "it ended with SessionExpiredError ({place}), but it must go on with a new session."
+        return tr(expired, place=place)
+    if isinstance(error, ZookeeperError):
+        refused = "it ended with {error} ({place}). The server may well answer so here, and the call must go on."
+        return tr(refused, error=raised, place=place)
+    return tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+
+
+class Replay:
+    """The steps of a `World` for the log of a run."""
+
+    def __init__(self, played: Cast) -> None:
+        self.start = self.world = World.of(played)
+        self.ends: list[int] = []  # the number of steps after each entry of the log
+        self.steps: list[WorldStep] = []
+        self._crashed: set[str] = set()
+
+    def play(self, run: Run, *, last: bool) -> None:
+        """It ends early at the step in which the recipe raises an error, or if the recipe uses dice."""
+        with suppress(RuleFailed, Impossible, StopIteration):
+            for step, node, word in run.log if last else run.log[:-1]:
+                self._repeat(step, node, word)
+                if node == run.other:
+                    self._serve(node)
+                self.ends.append(len(self.steps))
+
+    def _repeat(self, step: Step | None, node: str, word: Any) -> None:
+        if step is None:
+            self._take(Submit(node, word))
+        elif step is Step.EXPIRE:
+            self._take(Fire(SERVER, word))
+            self._answer()
+        elif step is Step.CRASH:
+            self._crashed.add(node)
+            self._take(Crash(node))
+            self._take(Fire(SERVER, word))
+            self._answer()
+        elif step is Step.GO_ON and word is None:
+            self._serve(node)
+        elif step is Step.GO_ON:
+            self._take(Fire(node, word) if isinstance(word, Slept) else Deliver(node, node, word))
+        else:
+            if step is Step.LOSE_ANSWER:
+                self._serve(node, deaf=node)
+            self._take(Reset(node, SERVER))
+            self._serve(node)  # both ends notice it
+
+    def _serve(self, client: str, deaf: str = "") -> None:
+        self._take(Deliver(client, SERVER, next(self.world.network.on((client, SERVER))).message))
+        self._answer(deaf)
+
+    def _answer(self, deaf: str = "") -> None:
+        if self.world.machines[SERVER].unwritten:
+            self._take(Sync(SERVER))
+        for envelope in self.world.network.flight:
+            if envelope.sender == SERVER and envelope.to not in (deaf, *self._crashed):
+                self._take(Deliver(SERVER, envelope.to, envelope.message))
+
+    def _take(self, choice: Choice) -> None:
+        self.steps.append(self.world.step(choice))
+        self.world = self.steps[-1].world

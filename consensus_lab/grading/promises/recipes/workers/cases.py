@@ -1,0 +1,135 @@
+"""Who runs, which tasks come, and who may fail: the cases of the stages of 24_workers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import NamedTuple
+
+from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice
+from consensus_lab.grading.promises.recipes.run import Call, Run, Step
+from consensus_lab.grading.promises.recipes.workers.host import MASTER, WORKER
+from consensus_lab.grading.promises.recipes.workers.promises import LEDGERS, DoesEachTask, running
+from consensus_lab.language.sentences import tr
+
+MOST_TASKS = 4
+MOST_REQUESTS = 60
+"""For one task, with four workers. A master that reads all workers anew after each event needs about half."""
+
+
+class Trouble(NamedTuple):
+    """What a stage has: at most so many masters and workers, lost connections, and the roles that crash or expire."""
+
+    masters: int = 1
+    workers: int = 1
+    losses: bool = False
+    mortal: tuple[str, ...] = ()
+
+
+class Case(DoesEachTask):
+    """The masters are the first clients. Each role that may crash has one more process, which starts last."""
+
+    def __init__(self, trouble: Trouble, dice: Dice) -> None:
+        self.trouble = trouble
+        super().__init__(dice)
+
+    def draw(self, dice: Dice) -> None:
+        trouble = self.trouble
+        first = [MASTER] * dice.count(min(2, trouble.masters), trouble.masters)
+        first += [WORKER] * dice.count(min(2, trouble.workers), trouble.workers)
+        starts = self.cast([*first, *trouble.mortal])
+        starts, self.spares = starts[: len(first)], starts[len(first) :]
+        names = dice.words(dice.count(3, MOST_TASKS), "t1", "t2", "t3", "t4")
+        self.tasks: list[Act] = [partial(self.submits, task=name, data=dice.data(b"job")) for name in names]
+        self.starts = list(starts)
+        dice.shuffle(starts)
+        mortals = [client for client in self.clients[: len(first)] if self.roles[client] in trouble.mortal]
+        crashes: list[Act] = []
+        for client in dice.sample(mortals, dice.count(0, min(2, len(mortals)))):
+            crashes.append(partial(_crashes, client=client))
+        self.mix(dice, [*starts, *crashes, *self.spares], self.tasks)
+        if dice.random() < 0.5:  # all tasks at once, so that workers finish at the same time
+            self.given, self.acts = list(self.tasks), [act for act in self.acts if act not in self.tasks]
+
+    def cast(self, roles: Sequence[str]) -> list[Act]:
+        """Give the clients these roles. Returns the acts that start them."""
+        self.path, self.made_with = self.usual_path, ()
+        self.clients = [f"c{number}" for number in range(1, len(roles) + 1)]
+        self.roles = dict(zip(self.clients, roles, strict=True))
+        said = {MASTER: _as_master, WORKER: _as_worker}
+        return [self.calls(client, role, said=said[role](client)) for client, role in self.roles.items()]
+
+    def may_expire(self, run: Run, client: str) -> bool:
+        return self.roles[client] in self.trouble.mortal
+
+
+def _as_master(client: str) -> str:
+    return tr("the master {client} starts", client=client)
+
+
+def _as_worker(client: str) -> str:
+    return tr("the worker {client} starts", client=client)
+
+
+def _crashes(run: Run, client: str) -> bool:
+    return client in run.latest and run.take(Step.CRASH, client)
+
+
+class Costs(Case):
+    """Three masters and four workers. Tasks come, each when all is calm, and then the master crashes."""
+
+    def __init__(self, tasks: int) -> None:
+        self.count = tasks
+        super().__init__(Trouble(), Dice(0, 0))
+
+    def draw(self, dice: Dice) -> None:
+        tasks: list[Act] = [partial(self.submits, task=f"t{at + 1}", data=b"job") for at in range(self.count)]
+        starts = self.cast([MASTER] * 3 + [WORKER] * 4)
+        self.acts = [*starts, *(partial(self._measured, act=act) for act in (*tasks, self._master_crashes))]
+
+    def _measured(self, run: Run, act: Act) -> bool:
+        """Count from here on. The act needs calm, so that a smaller case cannot add the costs of two acts together."""
+        if run.busy() or len(run.calls) < len(self.clients):
+            return False
+        before = {call.client: call.requests for call in run.calls}
+        if has_happened := act(run):
+            LEDGERS[run].requests = before
+        return has_happened
+
+    def _master_crashes(self, run: Run) -> bool:
+        master = LEDGERS[run].master
+        return master is not None and run.take(Step.CRASH, master.client)
+
+    def goes_on(self, run: Run, call: Call) -> None:
+        super().goes_on(run, call)
+        if not run.crashed and sum(_spent(run).values()) > MOST_REQUESTS:
+            costly = (
+                "COSTS: one task has taken more than {most} requests, most of them from {client}. Does it poll, or "
+                "read old tasks again and again?"
+            )
+            spent = _spent(run)
+            raise Broken(tr(costly, most=MOST_REQUESTS, client=max(spent, key=spent.__getitem__)))
+
+    def waits(self, run: Run, call: Call) -> None:
+        super().waits(run, call)
+        spent = _spent(run)
+        for role in (MASTER,) if run.crashed else (MASTER, WORKER):
+            woken = [each.client for each in running(run, role) if spent.get(each.client)]
+            if len(woken) > 1 and run.crashed:
+                herd = (
+                    "NO HERD: the master's crash has woken {clients}, but only one can follow it. Let each watch only "
+                    "the one before it."
+                )
+                raise Broken(tr(herd, clients=tr(", ").join(woken)))
+            if len(woken) > 1:
+                herd = (
+                    "NO HERD: one task has woken {clients}. It concerns only the master in office and one worker. Do "
+                    "they all watch the same node?"
+                )
+                raise Broken(tr(herd, clients=tr(", ").join(woken)))
+
+
+def _spent(run: Run) -> dict[str, int]:
+    """The requests of each client since the last act. Empty until the first task comes."""
+    before = LEDGERS[run].requests
+    return {call.client: call.requests - before[call.client] for call in run.calls if before}

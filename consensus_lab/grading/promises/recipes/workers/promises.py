@@ -1,0 +1,252 @@
+"""The promises of masters and workers. They look at /tasks, /results and /count, at the calls of `choose` and `do`,
+and at which sessions live. All other nodes are the student's.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+from weakref import WeakKeyDictionary
+
+from consensus_lab.grading.promises.recipes.promise import Broken, Promise, brief
+from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Tree
+from consensus_lab.grading.promises.recipes.workers.host import (
+    COUNT,
+    MASTER,
+    RESULTS,
+    TASKS,
+    WORKER,
+    Began,
+    Chose,
+    Finished,
+    Host,
+    process_of,
+)
+from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.simulation.messages import Create
+
+
+class Session(NamedTuple):
+    client: str
+    number: int
+
+    def lives(self, run: Run) -> bool:
+        return run.session(self.client) == self.number
+
+
+@dataclass
+class Task:
+    """What has happened to one task."""
+
+    data: bytes
+    chosen: list[str] = field(default_factory=list)  # the processes that `choose` has returned for it
+    begun: list[Session] = field(default_factory=list)
+    results: list[bytes] = field(default_factory=list)  # that `do` has returned
+
+
+@dataclass
+class Ledger:
+    """What has happened in one run."""
+
+    tasks: dict[str, Task] = field(default_factory=dict)
+    master: Session | None = None  # of the latest `choose`
+    calm: dict[Session, int] = field(default_factory=dict)  # the losses of a client when this session was first seen
+    requests: dict[str, int] = field(default_factory=dict)  # of each client, when the costs began to count
+    notes: list[tuple[int, str, Chose | Began | Finished]] = field(default_factory=list)  # after so much of the log
+
+
+def is_working(call: Call) -> bool:
+    """Whether this client is in `do`."""
+    return bool(call.notes) and isinstance(call.notes[-1], Began)
+
+
+def running(run: Run, role: str) -> list[Call]:
+    """The masters or the workers that have started and not crashed."""
+    return [call for call in run.latest.values() if call.method == role]
+
+
+def wrong_count(data: bytes | None, before: int, results: int) -> str:
+    """Why /count must not have this data, at any moment. Empty if it may."""
+    if data is None or not data.isdigit():
+        return tr("COUNTED: /count must hold a number in digits, such as b'3', and not {data}.", data=brief(data))
+    if int(data) < before:
+        fell = "COUNTED: /count has gone back from {before} to {count}. Was it written from a value that was too old?"
+        return tr(fell, before=before, count=int(data))
+    if int(data) > results:
+        ahead = (
+            "COUNTED: /count is {count}, but the number of results is {results}. A task was counted twice, or before "
+            "its result was stored."
+        )
+        return tr(ahead, count=int(data), results=results)
+    return ""
+
+
+def not_of_do(task: str, data: bytes) -> str:
+    invented = "DONE: /results/{task} holds {data}, which no call of do has returned for this task."
+    return tr(invented, task=task, data=brief(data))
+
+
+def not_final(task: str) -> str:
+    return tr("FINAL: /results/{task} was changed or deleted. Somebody may have read it already.", task=task)
+
+
+def not_chosen(worker: str, task: str) -> str:
+    unasked = "CHOSEN: {client} has begun {task}, but no master's choose has returned this worker for it."
+    return tr(unasked, client=worker, task=task)
+
+
+def uncounted(count: int, results: int) -> str:
+    behind = (
+        "COUNTED: all processes wait, and /count is {count}, but the number of results is {results}. A task is never "
+        "counted: is a write missing, or have two workers written the same number?"
+    )
+    return tr(behind, count=count, results=results)
+
+
+class DoesEachTask(Promise):
+    """The promises of the handout. A subclass draws the cases."""
+
+    usual_path = TASKS
+    caller = Host
+    most_in_a_row = 600
+
+    def begin(self, run: Run) -> None:
+        self.create(run, TASKS)
+        run.write("", Create(RESULTS))
+        self.create(run, COUNT, b"0")
+        LEDGERS[run] = Ledger()
+
+    def submits(self, run: Run, task: str, data: bytes) -> bool:
+        """The act in which a task comes."""
+        if task in LEDGERS[run].tasks:
+            return False
+        LEDGERS[run].tasks[task] = Task(data)
+        return run.write(tr("the task {task} comes", task=task), Create(f"{TASKS}/{task}", data=data))
+
+    # -- writes ------------------------------------------------------------------------------------------------------
+
+    def changed(self, run: Run, change: Change) -> None:
+        if COUNT not in change.before:  # `begin` is creating the nodes
+            return
+        before, after = change.before.children(RESULTS), change.after.children(RESULTS)
+        for name in (name for name, node in before.items() if after.get(name) != node):
+            raise Broken(not_final(name))
+        for name, node in after.items():
+            task = LEDGERS[run].tasks.get(name)
+            if task is None or node.data not in task.results:
+                raise Broken(not_of_do(name, node.data))
+            if node.owner:
+                raise Broken(tr("FINAL: /results/{task} is ephemeral, so it ends with its session.", task=name))
+        if wrong := wrong_count(change.after.data(COUNT), _count(change.before), len(after)):
+            raise Broken(wrong)
+
+    # -- choose and do -----------------------------------------------------------------------------------------------
+
+    def goes_on(self, run: Run, call: Call) -> None:
+        ledger, session = LEDGERS[run], Session(call.client, run.session(call.client))
+        ledger.calm.setdefault(session, call.losses)
+        for note in call.notes[len(call.seen) :]:
+            call.seen.append(note)
+            ledger.notes.append((len(run.log), call.client, note))
+            if not isinstance(note.task, str) or note.task not in ledger.tasks:
+                unknown = (
+                    "{client} names the task {task}, but there is none of this name. Use the node's name, no path."
+                )
+                raise Broken(tr(unknown, client=call.client, task=brief(note.task)))
+            if isinstance(note, Chose):
+                _judge_choice(run, session, note)
+            elif isinstance(note, Finished):
+                ledger.tasks[note.task].results.append(note.result)
+            else:
+                _judge_beginning(run, session, note)
+        if all(len(each.seen) == len(each.notes) for each in run.latest.values()):
+            _judge_idleness(run)
+
+    def returned(self, run: Run, call: Call) -> None:
+        over = "{method} has returned in {client}. It must run for ever, because more tasks may come."
+        raise Broken(tr(over, method=call.method, client=call.client))
+
+    def may_raise(self, run: Run, call: Call) -> bool:
+        return False
+
+    def waits(self, run: Run, call: Call) -> None:
+        """Nothing is owed while there is no master or no worker."""
+        if not (running(run, MASTER) and running(run, WORKER)):
+            return
+        results = run.tree.children(RESULTS)
+        for name, task in LEDGERS[run].tasks.items():
+            if name not in results:
+                stalled = "DONE: all processes wait, but {task} has no result. {why}"
+                raise Broken(tr(stalled, task=name, why=_why_undone(run, task)))
+        if _count(run.tree) != len(results):
+            raise Broken(uncounted(_count(run.tree), len(results)))
+
+
+LEDGERS: WeakKeyDictionary[Run, Ledger] = WeakKeyDictionary()
+"""One promise judges many runs, so what it remembers belongs to the run."""
+
+
+def _count(tree: Tree) -> int:
+    return int(tree[COUNT].data)
+
+
+def _judge_choice(run: Run, session: Session, note: Chose) -> None:
+    """A master that has lost its connection may step down, so only an undisturbed one is sure to be in office."""
+    ledger = LEDGERS[run]
+    workers = [call.client for call in run.calls if call.method == WORKER]
+    if not note.offered or any(process_of(name) not in workers for name in note.offered):
+        odd = "{client} called choose with the workers {names}. Give it one name or more, each the zk.me of a worker."
+        raise Broken(tr(odd, client=session.client, names=brief(list(note.offered))))
+    ledger.tasks[note.task].chosen.append(process_of(note.worker))
+    if not session.number:  # it cannot know yet
+        return
+    last = ledger.master
+    if last and last != session and last.lives(run) and run.latest[last.client].losses == ledger.calm[last]:
+        two = (
+            "ONE MASTER: {client} called choose, but {master} is the master, and has lost neither its session nor its "
+            "connection."
+        )
+        raise Broken(tr(two, client=session.client, master=last.client))
+    ledger.master = session
+
+
+def _judge_beginning(run: Run, session: Session, note: Began) -> None:
+    task = LEDGERS[run].tasks[note.task]
+    if note.data != task.data:
+        other = "DONE: {client} gave do the data {data}, but the task {task} came with {right}."
+        raise Broken(tr(other, client=session.client, data=brief(note.data), task=note.task, right=brief(task.data)))
+    if session.client not in task.chosen:
+        raise Broken(not_chosen(session.client, note.task))
+    if not session.number:  # it cannot know yet
+        return
+    for earlier in (each for each in task.begun if each.lives(run)):
+        twice = (
+            "NO WASTE: {client} has begun {task}, although {first} had begun it before and still has its session. The "
+            "work is done twice without need."
+        )
+        raise Broken(tr(twice, client=session.client, task=note.task, first=earlier.client))
+    task.begun.append(session)
+
+
+def _judge_idleness(run: Run) -> None:
+    """When nothing goes on but calls of `do`, no task may wait beside a free worker."""
+    if not (busy := run.busy()) or any(run.requests[each] or not is_working(run.latest[each]) for each in busy):
+        return
+    free = [call.client for call in running(run, WORKER) if not is_working(call)]
+    for name, task in LEDGERS[run].tasks.items() if free and running(run, MASTER) else ():
+        if f"{RESULTS}/{name}" not in run.tree and not any(each.lives(run) for each in task.begun):
+            idle = (
+                "SIDE BY SIDE: {task} waits and {client} is free, but nothing happens until another worker's do "
+                "returns. That may take hours."
+            )
+            raise Broken(tr(idle, task=name, client=free[0]))
+
+
+def _why_undone(run: Run, task: Task) -> str:
+    if not task.chosen:
+        return tr("No master has called choose for it. Has a master missed an event, or is none in office?")
+    for worker in (each.client for each in task.begun if each.lives(run)):
+        return tr("{client} has done the work, but the result was never stored.", client=worker)
+    if (worker := task.chosen[-1]) in run.crashed | run.expired:
+        return tr("{client} was chosen for it, and has lost its session. No master gives it out again.", client=worker)
+    return tr("{client} was chosen for it, but has not begun. Was it told, or has it missed the event?", client=worker)

@@ -1,0 +1,172 @@
+"""One generated case: what a promise says about it, and the message if it fails. `judge` says how it is used."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from itertools import groupby
+from pathlib import Path
+from typing import Any, NoReturn, TypeVar
+
+from hypothesis.strategies import SearchStrategy
+
+from consensus_lab.grading.exercise_checks import begin, perform
+from consensus_lab.grading.findings import (
+    LOOK,
+    MOST_PRINTED,
+    Finding,
+    NeverEnds,
+    NotWritten,
+    Refuted,
+    rule_that_raised,
+)
+from consensus_lab.grading.printing import Printed
+from consensus_lab.kernel import Cast
+from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.script import ScriptError
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim import RuleFailed
+from consensus_lab.sim.pickers import Seeded
+from consensus_lab.sim.trace_files import command
+
+T = TypeVar("T")
+LONGEST = 60
+"""Characters of a value in a sentence."""
+MOST_IN_A_SENTENCE = 4
+"""With more steps than these, the first sentence has only the last, and all are listed under it."""
+
+Sentence = tuple[str, dict[str, object]]
+
+
+class Broken(BaseException):
+    """A promise does not hold. It is no Exception, so that no `except` of the student or the server swallows it."""
+
+
+class Trial:
+    """What a promise is given. `kind` is the student's class."""
+
+    def __init__(self, kind: type, rule: str, draw: Callable[[SearchStrategy[Any]], Any]) -> None:
+        self.kind: Any = kind
+        self.rule = rule
+        self.printed = ""
+        self._draw = draw
+        self._case: Sentence = ("", {})
+        self._steps: list[Sentence] = []
+        self._story: Callable[[], tuple[Cast, str] | None] | None = None
+
+    def draw(self, pool: SearchStrategy[T]) -> T:
+        """One more value, which may depend on what has happened so far."""
+        value: T = self._draw(pool)
+        return value
+
+    def given(self, case: str, /, **values: object) -> None:
+        """Say the case, so that it can follow "RULE fails": ``with 3 servers``, ``for the path /a``."""
+        self._case = case, values
+
+    def step(self, step: str, /, **values: object) -> None:
+        """Say what happens next, as a clause: ``c1 deletes /a``."""
+        self._steps.append((step, values))
+
+    def show(self, story: Callable[[], tuple[Cast, str] | None]) -> None:
+        """Give a cast and a script that play this case, or None. `story` is called only for the smallest failure."""
+        self._story = story
+
+    def require(self, holds: object, otherwise: str, /, **values: object) -> None:
+        """Fail unless this holds. `otherwise` says what happened, and then why that is bad."""
+        if not holds:
+            self.fail(otherwise, **values)
+
+    def fail(self, what: str, /, **values: object) -> NoReturn:
+        """The same without a condition."""
+        raise Broken(tr(what, **values))
+
+    def returns(self, result: object, *kinds: type) -> None:
+        """Fail unless the rule's result has one of these types."""
+        if isinstance(result, kinds):
+            return
+        wanted = " | ".join("None" if kind is type(None) else kind.__name__ for kind in kinds)
+        if result is None:
+            raise Broken(tr("it returned nothing, but its caller needs {kind}. Is a return missing?", kind=wanted))
+        raise Broken(tr("it returned {result}, but its caller needs {kind}.", result=brief(result), kind=wanted))
+
+    def failure(self, error: BaseException) -> Refuted:
+        """What the test raises, if this case ended with this error."""
+        if isinstance(error, Refuted):
+            return error
+        cause = (error.__cause__ or error) if isinstance(error, RuleFailed) else error
+        if isinstance(cause, NotImplementedError):
+            asks = translated(str(cause))
+            asked = tr("not written yet: {rule} asks: {error}", rule=rule_that_raised(cause), error=asks)
+            return NotWritten(f"{asked}\n  {tr('The case that was tried:')} {self._when()}")
+        endless = isinstance(cause, TimeLimit | MemoryError)
+        what = str(cause) if isinstance(cause, Broken) else self._raised(cause)
+        headline = tr("{rule} fails {when}: {claim}", rule=self.rule, when=self._when(), claim=what)
+        lines = [*self._listed(), *self._printed(), *(() if endless else self._look(headline))]
+        return (NeverEnds if endless else Refuted)("\n".join([headline, *(f"  {line}" for line in lines)]))
+
+    def _when(self) -> str:
+        case, steps = _said(self._case), [_said(step) for step in self._steps]
+        if len(steps) > MOST_IN_A_SENTENCE:
+            when = tr("at step {step}, when {last}", step=len(steps), last=steps[-1])
+        else:
+            when = tr("when {steps}", steps=tr(", then ").join(_counted(steps))) if steps else ""
+        if case and when:
+            return tr("{case}, {steps}", case=case, steps=when)
+        return case or when or tr("before the first step")
+
+    def _listed(self) -> Iterator[str]:
+        if len(self._steps) > MOST_IN_A_SENTENCE:
+            yield from (f"{number:>4}  {_said(step)}" for number, step in enumerate(self._steps, 1))
+
+    def _printed(self) -> Iterator[str]:
+        if self.printed:
+            yield tr("It printed:")
+            yield from (f"      {line}" for line in self.printed.splitlines()[-MOST_PRINTED:])
+
+    def _raised(self, error: BaseException) -> str:
+        """An error that the promise did not expect, with the student's line if there is one."""
+        if isinstance(error, TimeLimit | WrongReturn):
+            return translated(str(error))
+        files = files_of(vars(self.kind).values())
+        own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename in files]
+        raised = f"{type(error).__name__}: {error}".removesuffix(": ")
+        if not own:
+            return tr("the code that called it could not go on with what it returned or left ({error}).", error=raised)
+        place = tr("{file}, line {number}", file=Path(own[-1].filename).name, number=own[-1].lineno)
+        return tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+
+    def _look(self, headline: str) -> Iterator[str]:
+        """The command that opens the story of this case, which is played as far as it goes."""
+        story = self._story() if self._story else None
+        if story is None:
+            return
+        with suppress(Refuted, OSError, BadInput):
+            (cast, beats), picker = story, Seeded(1)
+            with Printed(lambda: 0):
+                stage = begin(cast, picker)
+                with suppress(ScriptError):
+                    perform(stage, beats)
+            steps = tuple(stage.steps)
+            kept = Finding(headline, "", cast, picker, steps, kind=NotWritten).keep()  # this kind adds no rule's name
+            yield tr(LOOK, command=command(kept, len(steps)))
+
+
+def brief(value: object) -> str:
+    """A value as Python writes it, short enough for a sentence. A set is sorted, so that it always reads the same."""
+    if isinstance(value, bytes | bytearray) and len(value) > LONGEST // 4:
+        return tr("{start}... ({count} bytes)", start=repr(bytes(value[:8])), count=len(value))
+    text = f"{{{', '.join(sorted(map(repr, value)))}}}" if value and isinstance(value, set | frozenset) else repr(value)
+    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
+
+
+def _counted(steps: list[str]) -> Iterator[str]:
+    """A step that comes more than twice in a row is said once."""
+    for step, same in groupby(steps):
+        count = len(list(same))
+        yield from [tr("{step}, {count} times", step=step, count=count)] if count > 2 else [step] * count
+
+
+def _said(sentence: Sentence) -> str:
+    return tr(sentence[0], **sentence[1]) if sentence[0] else ""
