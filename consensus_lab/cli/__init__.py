@@ -19,6 +19,7 @@ import click
 
 from consensus_lab import __version__
 from consensus_lab.cli.plain_signs import print_plainer_signs
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.catalogue import choose, languages
 
 HEADINGS = {
@@ -52,8 +53,6 @@ HEADINGS = {
 }
 """The commands with their short help texts, as `--help` lists them."""
 VERBS = {verb: text for verbs in HEADINGS.values() for verb, text in verbs.items()}
-BROKEN, USAGE, INTERRUPTED, UNREAD = 1, 2, 130, 141
-"""Exit codes: a check failed; invalid input; Ctrl-C; a closed pipe."""
 NOT_ON_WINDOWS = ("fcntl", "resource")
 """Modules of Python that real processes and the server need."""
 EXIT_CODES = (
@@ -115,7 +114,7 @@ class LazyGroup(click.Group):
             return self._flushed(ctx)
         except (KeyboardInterrupt, click.Abort):  # Abort: Ctrl-C at a prompt
             click.echo("\nconsensus-lab: interrupted", err=True)
-            ctx.exit(INTERRUPTED)
+            ctx.exit(ExitCode.INTERRUPTED)
         except ModuleNotFoundError as error:
             if error.name not in NOT_ON_WINDOWS:
                 raise
@@ -123,16 +122,16 @@ class LazyGroup(click.Group):
         except OSError as error:
             discard_output()
             if error.errno == errno.EPIPE:  # say nothing, as other programs do
-                ctx.exit(UNREAD)
+                ctx.exit(ExitCode.CLOSED_PIPE)
             click.echo(f"consensus-lab: {error.filename or 'standard output'}: {error.strerror or error}", err=True)
-            ctx.exit(BROKEN)
+            ctx.exit(ExitCode.FAILED)
         except ValueError as error:
             from consensus_lab.kernel.bad_input import BadInput
 
             if not isinstance(error, BadInput):
                 raise
             click.echo(f"consensus-lab: {error}", err=True)
-            ctx.exit(USAGE)
+            ctx.exit(ExitCode.BAD_INPUT)
 
     def _flushed(self, ctx: click.Context) -> object:
         """Flush now, so that a write error is reported here and not while the interpreter shuts down."""
@@ -209,7 +208,7 @@ def main() -> None:
     """Learn consensus protocols: step through them, inject faults, check them, and write their rules yourself."""
 
 
-def fail(sentence: str, code: int = BROKEN) -> NoReturn:
+def fail(sentence: str, code: ExitCode = ExitCode.FAILED) -> NoReturn:
     """Print this sentence on standard error and exit."""
     click.echo(f"consensus-lab: {sentence}", err=True)
     sys.exit(code)

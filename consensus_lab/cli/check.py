@@ -24,11 +24,12 @@ from consensus_lab.check.fuzz.counterexample import in_few_lines
 from consensus_lab.check.liveness.eventually import Eventually
 from consensus_lab.check.liveness.fairness import FAIRNESS, Fairness
 from consensus_lab.check.story import Disagreement, Story
-from consensus_lab.cli import BROKEN, begun, example
+from consensus_lab.cli import begun, example
 from consensus_lab.cli.arguments import Megabytes, ScenarioName, Seconds, Target
 from consensus_lab.cli.lint import refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.difference_from_library import first_difference
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
@@ -39,9 +40,13 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.coverage import watching
 
-UNDECIDED = 3
-EXIT_CODES = {Ruling.PROVED: 0, Ruling.FALSIFIED: BROKEN, Ruling.UNDECIDED: UNDECIDED, Ruling.NOT_JUDGED: UNDECIDED}
-COLOURS = {0: "green", BROKEN: "red", UNDECIDED: "yellow"}
+EXIT_CODES = {
+    Ruling.PROVED: ExitCode.SUCCESS,
+    Ruling.FALSIFIED: ExitCode.FAILED,
+    Ruling.UNDECIDED: ExitCode.INCONCLUSIVE,
+    Ruling.NOT_JUDGED: ExitCode.INCONCLUSIVE,
+}
+COLOURS = {ExitCode.SUCCESS: "green", ExitCode.FAILED: "red", ExitCode.INCONCLUSIVE: "yellow"}
 """By exit code."""
 HEADINGS = {
     "What to check": "--cast --after --eventually --fairness --blocked",

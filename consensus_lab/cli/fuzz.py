@@ -34,11 +34,12 @@ from consensus_lab.check.fuzz.report import more_failures, searched
 from consensus_lab.check.fuzz.schedules import usual_schedule
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement
-from consensus_lab.cli import BROKEN, begun, example, fail
+from consensus_lab.cli import begun, example, fail
 from consensus_lab.cli.arguments import SEED, Seconds, Target
 from consensus_lab.cli.lint import refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.command_lines import shell_line
@@ -54,7 +55,6 @@ from consensus_lab.sweep.campaign import HEAD_START
 from consensus_lab.sweep.kinds import common_row
 from consensus_lab.sweep.tally import Row
 
-UNDECIDED = 3
 QUIETLY = 10  # seconds between two lines of progress without a terminal
 MANY = 5_000  # from this many seeds on, it pays to start more processes
 SEARCH = 30  # time limit in seconds of the search for the shortest run
@@ -166,7 +166,7 @@ def refuted(
     click.echo(in_clauses(f"This seed again: {repeat(finding.seed)}"))
     if shortest:
         tell_shortest(campaign.cast, failure, finding)
-    sys.exit(BROKEN)
+    sys.exit(ExitCode.FAILED)
 
 
 def on_workers(campaign: Campaign, played: Row, workers: int | None, seconds: float) -> ParallelCampaign:
@@ -342,7 +342,7 @@ def conclude(campaign: Campaign | ParallelCampaign, wanted: int, stopped: str | 
         click.echo(in_clauses(f"  {name + ':':<10}{text}"))
     for sentence in weak:
         click.secho(in_clauses(f"  weak:     {sentence}"), fg="yellow")
-    return UNDECIDED if stopped or not statistics.decisions else 0
+    return ExitCode.INCONCLUSIVE if stopped or not statistics.decisions else ExitCode.SUCCESS
 
 
 def details(campaign: Campaign | ParallelCampaign, stopped: str | None) -> Iterator[tuple[str, str]]:

@@ -10,14 +10,14 @@ import click
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, write
 from consensus_lab.cli.grade_report import own_test_lines, report_lines, say
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade
 from consensus_lab.grading.own_tests import grade_own_tests
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, suspicion
 from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.language.sentences import tr
 
-EXIT_CODES = {"pass": 0, "incomplete": 0, "unjudged": 3}
-PENDING, NO_GRADER = 1, 3
+EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 
 
 @click.command(
@@ -110,7 +110,7 @@ def command(
                 book, patience=timeout, coverage=coverage, only=only, tests=tests, memory=memory, strict=counts
             )
     except GraderFailed as error:
-        fail(str(error), NO_GRADER)
+        fail(str(error), ExitCode.INCONCLUSIVE)
     not_kept = "" if own_tests else book.remember_report(report)
     printed = json_file is not None and str(json_file) == "-"
     for form, path in [*reports, *([("own", json_file)] if json_file is not None and not printed else [])]:
@@ -125,7 +125,7 @@ def command(
             say(f"  {line}")
         if not_kept:
             say("  " + tr("Your progress is not stored: {not_kept}", not_kept=not_kept))
-    sys.exit(EXIT_CODES.get(report.status, PENDING))
+    sys.exit(EXIT_CODES.get(report.status, ExitCode.FAILED))
 
 
 def counted(report: Report, strict: bool) -> Report:

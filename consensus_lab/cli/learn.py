@@ -12,6 +12,7 @@ from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.grade_report import added_lines, offer, say
 from consensus_lab.cli.learn_session import LearnSession, converse, report_once
 from consensus_lab.cli.terminal_lines import paragraphs
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.lessons import course, find_lesson, names_of
 from consensus_lab.grading.packs import pack
 from consensus_lab.grading.projects.used_files import used_files
@@ -20,8 +21,6 @@ from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import write_whole
-
-PENDING = 1
 
 
 class LearnGroup(click.Group):
@@ -105,7 +104,7 @@ def work_on(book: Workbook) -> None:
     if terminal:
         converse(session)
     elif not report_once(session):
-        sys.exit(PENDING)
+        sys.exit(ExitCode.FAILED)
 
 
 @command.command(
@@ -249,7 +248,7 @@ def reset(lesson: str, named: str, yes: bool) -> None:
     if not book.started:
         fail(tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name), 2)
     if not (yes or agreed(tr("Put {what} back as it was shipped?", what=what))):
-        fail(tr("{exercise} is left as it is", exercise=book.exercise), PENDING)
+        fail(tr("{exercise} is left as it is", exercise=book.exercise), ExitCode.FAILED)
     click.echo(tr("{what} is as it was shipped; yours is kept as {reset}", what=what, reset=book.reset(only)))
 
 
@@ -291,7 +290,7 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
                 number=exercise.number,
                 grading=grading,
             ),
-            PENDING,
+            ExitCode.FAILED,
         )
     found = book.lesson.solution(exercise)
     click.secho(f"{exercise.asked}: {exercise.question}\n", bold=True)
@@ -303,7 +302,7 @@ def show_whole_solution(book: Workbook, anyway: bool) -> None:
     """The solution of a project. Its lines are not broken, so that they can be saved and run."""
     if not book.is_finished and not anyway:
         grading = f"consensus-lab grade {book.typed}"
-        fail(tr("not all stages have passed yet: '{grading}' first, or --anyway", grading=grading), PENDING)
+        fail(tr("not all stages have passed yet: '{grading}' first, or --anyway", grading=grading), ExitCode.FAILED)
     found = book.lesson.solution(book.next)
     for line in paragraphs(found.reasons):
         say(line)

@@ -9,8 +9,9 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import BROKEN, example
+from consensus_lab.cli import example
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson
 from consensus_lab.grading.lessons import EQUIVALENT, Exercise, find_lesson, lesson_in
 from consensus_lab.grading.projects.project_check import check_project
@@ -53,7 +54,7 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
         )
     for line in lines(report, only):
         click.echo(line)
-    sys.exit(0 if report.is_good else BROKEN)
+    sys.exit(ExitCode.SUCCESS if report.is_good else ExitCode.FAILED)
 
 
 def lines(report: LessonReport, only: str) -> Iterator[str]:

@@ -15,12 +15,16 @@ from consensus_lab.check.linearizability.judge import STEPS
 from consensus_lab.check.linearizability.notation import HistoryFile
 from consensus_lab.check.linearizability.search import Meter
 from consensus_lab.check.linearizability.timeline import told
-from consensus_lab.cli import BROKEN, example
+from consensus_lab.cli import example
 from consensus_lab.cli.arguments import OutputFile, ScenarioName, Seconds, write
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.scenarios.user_files import BadInput
 
-UNKNOWN = 3
-EXIT_CODES = {HistoryRuling.LINEARIZABLE: 0, HistoryRuling.VIOLATED: BROKEN, HistoryRuling.UNKNOWN: UNKNOWN}
+EXIT_CODES = {
+    HistoryRuling.LINEARIZABLE: ExitCode.SUCCESS,
+    HistoryRuling.VIOLATED: ExitCode.FAILED,
+    HistoryRuling.UNKNOWN: ExitCode.INCONCLUSIVE,
+}
 COLOURS = {HistoryRuling.LINEARIZABLE: "green", HistoryRuling.VIOLATED: "red", HistoryRuling.UNKNOWN: "yellow"}
 SHOWN = 20
 """A valid order is printed for histories of up to this many operations."""

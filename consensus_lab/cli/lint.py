@@ -9,8 +9,9 @@ import click
 
 from consensus_lab.analysis.linting import lint, near, read_own, untried
 from consensus_lab.check.lint import Finding, is_nondeterministic
-from consensus_lab.cli import BROKEN, example
+from consensus_lab.cli import example
 from consensus_lab.cli.arguments import Target
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
@@ -49,7 +50,7 @@ def command(target: str, parameters: str) -> None:
         click.echo(tr("{name} was read, but not run: no function 'cast' uses it", name=name))
     if not findings:
         click.secho(tr("nothing found"), fg="green", bold=True)
-    sys.exit(BROKEN if findings else 0)
+    sys.exit(ExitCode.FAILED if findings else ExitCode.SUCCESS)
 
 
 def show(findings: Iterable[Finding], *, err: bool = False) -> None:

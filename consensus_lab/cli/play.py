@@ -9,8 +9,9 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import USAGE, example, fail, is_terminal
+from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import ScenarioName
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.extras import install_command
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
@@ -57,14 +58,14 @@ def command(scenario: str | None, attach: str | None, step: int | None, view: st
     if scenario is not None:
         refuse_unknown(scenario)
     if attach is not None and (scenario is not None or step is not None):
-        fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", USAGE)
+        fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", ExitCode.BAD_INPUT)
     if web:
         told = {"--step": step, "--attach": attach, "--view": view}
         serve([*([scenario] if scenario else []), *(f"{o}={v}" for o, v in told.items() if v is not None)], port)
         return
     in_browser = "TEXTUAL_DRIVER" in os.environ  # then textual-serve has started this command
     if not in_browser and not (is_terminal(sys.stdin) and is_terminal(sys.stdout)):
-        fail("the stepping screen needs a terminal; without one, use 'consensus-lab run SCENARIO'", USAGE)
+        fail("the stepping screen needs a terminal; without one, use 'consensus-lab run SCENARIO'", ExitCode.BAD_INPUT)
     from consensus_lab import tui
 
     if attach is None:
@@ -86,7 +87,7 @@ def serve(words: Sequence[str], port: int) -> None:
     try:
         from consensus_lab.tui.web import HOST, ScreenServer
     except ImportError:
-        fail(f"--web needs textual-serve: {install_command('web')}", USAGE)
+        fail(f"--web needs textual-serve: {install_command('web')}", ExitCode.BAD_INPUT)
     from consensus_lab.zookeeper.serve.local_ensemble import refuse_taken
 
     refuse_taken(port)

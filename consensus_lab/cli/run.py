@@ -8,9 +8,10 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import INTERRUPTED, USAGE, example, fail, listing
+from consensus_lab.cli import example, fail, listing
 from consensus_lab.cli.arguments import SEED, OutputFile, ScenarioName, write
 from consensus_lab.cli.report import list_violations, print_coverage, print_result, print_steps
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.adversaries import under_the_adversary
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, with_nodes
@@ -119,7 +120,7 @@ def command(
     refuse_bad_script(performance)
     print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))
     if interrupted:
-        fail(interrupted, INTERRUPTED)
+        fail(interrupted, ExitCode.INTERRUPTED)
     if coverage:
         reached = Coverage()
         reached.follow(performance.start, performance.trace)
@@ -150,7 +151,7 @@ def run_on_tcp(scenario: Scenario, resized: Scenario) -> None:
     """
     simulated, interrupted = perform(scenario)
     if interrupted:
-        fail(interrupted, INTERRUPTED)
+        fail(interrupted, ExitCode.INTERRUPTED)
     refuse_bad_script(simulated)
     if simulated.failure:
         fail(simulated.failure)
@@ -178,7 +179,7 @@ def refuse_other_size(scenario: Scenario, performance: Performance) -> None:
             f"the script of {scenario.name} needs the nodes {', '.join(written_for)}; with {', '.join(here)} it fails: "
             f"{performance.failure}. --on tcp uses only its requests: any "
             "number of nodes works there, if the script has no fault",
-            USAGE,
+            ExitCode.BAD_INPUT,
         )
 
 
@@ -187,7 +188,7 @@ def refuse_bad_script(performance: Performance) -> None:
     reason = performance.error
     cause = reason.__cause__ if isinstance(reason, ScriptError) else reason
     if performance.failure and isinstance(cause, Impossible | BadChoice | BadClaim):
-        fail(performance.failure, USAGE)
+        fail(performance.failure, ExitCode.BAD_INPUT)
 
 
 def perform(scenario: Scenario, seed: int | None = None, most: int = MOST_STEPS) -> tuple[Performance, str | None]:

@@ -10,9 +10,10 @@ from typing import Any, TypeVar
 
 import click
 
-from consensus_lab.cli import BROKEN, example, fail
+from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
 from consensus_lab.kernel.trace import BadText, read_parameters
@@ -31,7 +32,6 @@ from consensus_lab.sweep.submissions import passed_over
 from consensus_lab.sweep.submissions import submissions as handed_in
 from consensus_lab.sweep.tally import Tally
 
-INCOMPLETE = 3
 MOST_SEEDS = 10_000_000
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -288,5 +288,5 @@ def carry_out(
         if path is not None:
             write(path, form(sweep))
     if sweep.complete and sweep.refuted:
-        sys.exit(BROKEN)
-    sys.exit(0 if sweep.complete and not sweep.tally.failures else INCOMPLETE)
+        sys.exit(ExitCode.FAILED)
+    sys.exit(ExitCode.SUCCESS if sweep.complete and not sweep.tally.failures else ExitCode.INCONCLUSIVE)

@@ -11,8 +11,9 @@ from typing import Any
 
 import click
 
-from consensus_lab.cli import BROKEN, example, fail, is_terminal
+from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import OutputFile, write
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.command_lines import shell_word
 
 MOST_CLIENTS = 1000
@@ -147,7 +148,7 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
             else:
                 opened.script(sys.stdin)
             if opened.failed:
-                sys.exit(BROKEN)
+                sys.exit(ExitCode.FAILED)
     except NoServer as error:
         fail(f"{error}; 'consensus-lab zk serve' starts one")
     except (AuthFailedError, StoreError) as error:
@@ -197,7 +198,7 @@ def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bo
     for line in done.summary():
         click.echo(line)
     if not done.succeeded:
-        sys.exit(BROKEN)
+        sys.exit(ExitCode.FAILED)
 
 
 @command.command(

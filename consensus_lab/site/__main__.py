@@ -6,6 +6,7 @@ import argparse
 import sys
 from pathlib import Path
 
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.build import build
 from consensus_lab.site.settings import Addresses
@@ -19,8 +20,8 @@ def main(arguments: list[str]) -> int:
             print(f"Note: {lacking}", file=sys.stderr)
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
-        return 2
-    return 0
+        return ExitCode.BAD_INPUT
+    return ExitCode.SUCCESS
 
 
 def options() -> argparse.ArgumentParser:
