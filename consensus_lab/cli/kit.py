@@ -49,7 +49,7 @@ def gradescope(lesson: str, file: Path, tests: Path | None) -> None:
         try:
             try_tests(found, tests)  # a mistake in them would cost every student all points
         except GraderFailed as error:
-            fail(str(error), 3)
+            fail(str(error), ExitCode.INCONCLUSIVE)
     with writing(file):
         write_whole(file, gradescope_zip(found, tests))
     click.echo(f"{file} grades {found.name}. Upload it to Gradescope, with Ubuntu 22.04 or newer as base image.")

@@ -31,7 +31,7 @@ class LearnGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         if args[0] not in self.commands and any(args[0] in names_of(lesson) for lesson in course()):
             sentence = "{name} is a lesson, not a command: 'consensus-lab learn continue {name}' works on it"
-            fail(tr(sentence, name=args[0]), 2)
+            fail(tr(sentence, name=args[0]), ExitCode.BAD_INPUT)
         return super().resolve_command(ctx, args)
 
 
@@ -84,7 +84,8 @@ def work_on(book: Workbook) -> None:
         folder = Path(book.lesson.name)
         if not terminal:
             fail(
-                tr("no lesson is started here: 'consensus-lab learn start {name}' begins one", name=book.lesson.name), 2
+                tr("no lesson is started here: 'consensus-lab learn start {name}' begins one", name=book.lesson.name),
+                ExitCode.BAD_INPUT,
             )
         click.confirm(
             tr("Begin '{title}' in the folder {folder}?", title=book.lesson.title, folder=folder),
@@ -188,8 +189,7 @@ def add_exercises(lesson: str) -> None:
     Its README, hints and tests are replaced by the present ones. A backup of each file is kept.
     """
     book = open_workbook(lesson)
-    if not book.started:
-        fail(tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name), 2)
+    require_started(book)
     added = book.add_absent()
     for line in added_lines(book, added) if added else [tr("The lesson has no new exercise.")]:
         say(line)
@@ -245,8 +245,7 @@ def reset(lesson: str, named: str, yes: bool) -> None:
     if only and book.lesson.is_project:
         raise BadInput(f"all stages of {book.lesson.name} judge one file, so only the whole file can be put back")
     what = tr("{name} in {exercise}", name=only.name, exercise=book.exercise) if only else f"{book.exercise}"
-    if not book.started:
-        fail(tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name), 2)
+    require_started(book)
     if not (yes or agreed(tr("Put {what} back as it was shipped?", what=what))):
         fail(tr("{exercise} is left as it is", exercise=book.exercise), ExitCode.FAILED)
     click.echo(tr("{what} is as it was shipped; yours is kept as {reset}", what=what, reset=book.reset(only)))
@@ -322,8 +321,7 @@ def pack_answers(lesson: str, name: str) -> None:
     Teachers grade packs with "consensus-lab sweep submissions".
     """
     book = open_workbook(lesson)
-    if not book.started:
-        fail(tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name), 2)
+    require_started(book)
     letters = "".join(letter if letter.isalnum() else "-" for letter in name).strip("-")
     if not letters:
         raise BadInput("say your name: consensus-lab learn pack LESSON NAME")
@@ -339,3 +337,10 @@ def pack_answers(lesson: str, name: str) -> None:
         say(tr("It lacks your file of the lesson {lesson}, which some stages need.", lesson=used))
     for line in offer(book):
         say(line)
+
+
+def require_started(book: Workbook) -> None:
+    """End the command if the lesson has no folder here."""
+    if not book.started:
+        sentence = tr("{name} is not started here: 'consensus-lab learn start {name}'", name=book.lesson.name)
+        fail(sentence, ExitCode.BAD_INPUT)
