@@ -8,6 +8,7 @@ import click
 
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import OutputFile
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.kits import WHEEL, github_repository, gradescope_zip, wheel
 from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.lessons import find_lesson
