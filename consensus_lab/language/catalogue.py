@@ -27,10 +27,10 @@ def languages() -> tuple[str, ...]:
 
 def wanted() -> str:
     """The language of the user: ``zh_CN.UTF-8`` is zh. English if there is no other."""
-    said = os.environ.get(CHOSEN) or next(filter(None, map(os.environ.get, LOCALE)), "")
-    if not said and is_windows():  # it has no such variables, and most of its locales are named in English words
-        said = (locale.setlocale(locale.LC_CTYPE) or "").replace("Chinese ", "zh_")
-    code = said.replace("-", "_").partition("_")[0].partition(".")[0].lower()
+    setting = os.environ.get(CHOSEN) or next(filter(None, map(os.environ.get, LOCALE)), "")
+    if not setting and is_windows():  # it has no such variables, and most of its locales are named in English words
+        setting = (locale.setlocale(locale.LC_CTYPE) or "").replace("Chinese ", "zh_")
+    code = setting.replace("-", "_").partition("_")[0].partition(".")[0].lower()
     return code if code.isalpha() and (FOLDER / code).is_dir() else ENGLISH
 
 

@@ -84,14 +84,18 @@ def word_for(verdict: Any) -> str:
 
 
 def say(event: Event, happened: str | None) -> str | None:
-    """What has happened, and who has decided in that round. The messages of all commit protocols are told here."""
+    """What has happened, and who has decided in that round. The messages of all commit protocols are described here."""
     senders, who = event.senders, event.receivers
     match event.message:
         case Begin(tx):
             happened = tr("A client asks {who} to commit the transaction {tx}", who=who, tx=tx)
         case Commit() | Abort():
-            told = tr("{senders} {senders:tells|tell} {who} the decision", senders=senders, who=who)
-            happened = told if _deciders(event) else tr("{told}: {verdict}", told=told, verdict=word_for(event.message))
+            clause = tr("{senders} {senders:tells|tell} {who} the decision", senders=senders, who=who)
+            happened = (
+                clause
+                if _deciders(event)
+                else tr("{clause}: {verdict}", clause=clause, verdict=word_for(event.message))
+            )
     if happened is None:
         return None
     deciders = _deciders(event)

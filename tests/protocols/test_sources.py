@@ -32,5 +32,5 @@ def named(kind: type) -> str:
 
 @pytest.mark.parametrize("kind", list(filter(has_a_source, public_classes())), ids=named)
 def test_every_public_class_names_its_source(kind: type):
-    said = " ".join((vars(kind).get("__doc__") or "").split())
-    assert SOURCE.search(said), "its paper (year) and section, or Apache ZooKeeper 3.9 and its class there"
+    docstring = " ".join((vars(kind).get("__doc__") or "").split())
+    assert SOURCE.search(docstring), "its paper (year) and section, or Apache ZooKeeper 3.9 and its class there"

@@ -279,8 +279,8 @@ THREE_SLOTS_CHOSEN_AND_THE_LEADER_LOST = f"""
 )
 class TellsOnlyItsLastVote(Server):
     def promise_for(self, prepare: Prepare) -> Promise:
-        told = super().promise_for(prepare)
-        return Promise(told.ballot, told.votes[-1:], told.snapshot)
+        promise = super().promise_for(prepare)
+        return Promise(promise.ballot, promise.votes[-1:], promise.snapshot)
 
 
 ONLY_A_SNAPSHOT_IS_LEFT = f"""

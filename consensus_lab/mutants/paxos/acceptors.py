@@ -311,8 +311,8 @@ class ForeseeAPromiseForEveryone(ForesightedAcceptor):
 )
 class ForeseeNoVoteInAPromise(ForesightedAcceptor):
     def foresee(self, request: Prepare | Accept) -> Answer:
-        told = super().foresee(request)
-        return Promise(told.ballot, None) if isinstance(told, Promise) else told
+        answer = super().foresee(request)
+        return Promise(answer.ballot, None) if isinstance(answer, Promise) else answer
 
 
 @wrong(

@@ -20,7 +20,7 @@ from consensus_lab.protocols.three_phase_commit.messages import (
 # -- the coordinator prepares ------------------------------------------------------------------------------------------
 
 
-ONE_TOLD = f"""
+ONE_PRECOMMITTED = f"""
     {ALL_COULD}
     sync coordinator
     deliver coordinator -> p1 PreCommit
@@ -36,7 +36,7 @@ ONE_TOLD = f"""
 @wrong(
     "the coordinator commits while some participants are uncertain, as in two-phase commit",
     refutes="NB",
-    story=ONE_TOLD,
+    story=ONE_PRECOMMITTED,
     search=Search(8, {"timers": "late", "crashes": 1}),
 )
 class CommitsInTwoPhases(Coordinator):
@@ -128,7 +128,7 @@ class WaitsForEverForAcknowledgements(Coordinator):
 @wrong(
     "the coordinator commits at the first acknowledgement",
     refutes="NB",
-    story=ONE_TOLD,
+    story=ONE_PRECOMMITTED,
     search=Search(12, {"timers": "late", "crashes": 1}),
 )
 class CommitsAtTheFirstPreAck(Coordinator):

@@ -180,7 +180,7 @@ class VotesAnew(Coordinator):
         self.state = State.WAIT
 
 
-TOLD_AGAIN_IN_VAIN = CRASH_AFTER_THE_COMMIT_POINT.replace(
+RESENT_COMMIT_LOST = CRASH_AFTER_THE_COMMIT_POINT.replace(
     "recover coordinator", "recover coordinator\n    drop coordinator -> p1 Commit"
 )
 
@@ -188,7 +188,7 @@ TOLD_AGAIN_IN_VAIN = CRASH_AFTER_THE_COMMIT_POINT.replace(
 @wrong(
     "after a crash the coordinator sends its decision only once, and the message may be lost",
     refutes="expect",
-    story=TOLD_AGAIN_IN_VAIN,
+    story=RESENT_COMMIT_LOST,
     search=Search(12, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
 )
 class TellsOnceAfterACrash(Coordinator):

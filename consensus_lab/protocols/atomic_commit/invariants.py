@@ -13,14 +13,14 @@ def unwilling_in(view: View) -> tuple[Address, ...]:
 
 
 def _first(view: View, verdict: type) -> Address | None:
-    return next((node for node, said in view.decisions if type(said) is verdict), None)
+    return next((node for node, decision in view.decisions if type(decision) is verdict), None)
 
 
 @invariant("ATOMIC", "all servers decide the same, and none changes its mind")
 def atomicity(view: View) -> str | None:
-    for node, said in view.decisions:
-        if type(said) not in (Commit, Abort):
-            return f"{node} announced {render(said)}, which is neither Commit() nor Abort()"
+    for node, decision in view.decisions:
+        if type(decision) not in (Commit, Abort):
+            return f"{node} announced {render(decision)}, which is neither Commit() nor Abort()"
     commits, aborts = _first(view, Commit), _first(view, Abort)
     if commits is None or aborts is None:
         return None

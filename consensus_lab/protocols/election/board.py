@@ -89,8 +89,8 @@ def _voting(peer: Any, own: Vote, offers: Collection[Vote]) -> Iterator[tuple[in
         return
     yield VOTE, Chip(vote.candidate, look="hollow" if is_looking else "solid", fleeting=True)
     heard = peer.recvset if is_looking else peer.recvset | peer.out_of_election
-    yield COUNT, _count(peer.quorum, {voter for voter, said in heard.items() if said.vote.sid == vote.sid})
-    others = (said.vote for said in peer.recvset.values() if said.vote.candidate not in peer.weightless)
+    yield COUNT, _count(peer.quorum, {voter for voter, note in heard.items() if note.vote.sid == vote.sid})
+    others = (note.vote for note in peer.recvset.values() if note.vote.candidate not in peer.weightless)
     rival = vote if vote.sid != own.sid else max((other for other in others if other.sid != own.sid), default=None)
     # A server that has joined a leader has compared nothing, and under ZAB the disks soon differ from the old votes.
     if rival and own != NOBODY and (is_looking or (vote == peer.proposal and {vote, rival} <= {*offers})):
@@ -115,17 +115,17 @@ def _note(view: View) -> Chip:
     """Hearsay that a server does not act on; or else who follows a leader, because that is what makes it one."""
     peers: dict[Address, Any] = dict(view.processes)
     for me, peer in peers.items():
-        for sender, said in peer.out_of_election.items() if peer.state is State.LOOKING else ():
-            is_latest = peer.recvset.get(sender, said) == said
-            if is_latest and (leader := said.vote.candidate) not in {me, *peer.out_of_election}:
-                who = Names(sorted(peer.supporters(said, peer.out_of_election)))
-                told = tr(
+        for sender, note in peer.out_of_election.items() if peer.state is State.LOOKING else ():
+            is_latest = peer.recvset.get(sender, note) == note
+            if is_latest and (leader := note.vote.candidate) not in {me, *peer.out_of_election}:
+                who = Names(sorted(peer.supporters(note, peer.out_of_election)))
+                text = tr(
                     "{me} has heard from {who} that {leader} leads, but not from {leader}.",
                     me=me,
                     who=who,
                     leader=leader,
                 )
-                return Chip(told, "amber")
+                return Chip(text, "amber")
     leaders = {me: peer for me, peer in peers.items() if peer.state is State.LEADING and hasattr(peer, "established")}
     for me, peer in leaders.items():
         if not peer.established:

@@ -65,8 +65,8 @@ def joined_unheard(view: View, address: Address) -> str | None:
     peer = view.processes.get(address)
     if not isinstance(peer, Peer) or peer.state not in SETTLED or peer.leader == address or elected_itself(peer):
         return None
-    said = [notes[peer.leader] for notes in (peer.recvset, peer.out_of_election) if peer.leader in notes]
-    if any(note.state is State.LEADING for note in said):
+    from_leader = [notes[peer.leader] for notes in (peer.recvset, peer.out_of_election) if peer.leader in notes]
+    if any(note.state is State.LEADING for note in from_leader):
         return None
     return f"{address} joined {peer.leader}, from which it has never heard that it leads"
 

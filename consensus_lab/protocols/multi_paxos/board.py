@@ -89,8 +89,8 @@ def _of_server(server: Any) -> Chip:
 def _of_client(view: View, me: Address, client: Any) -> Chip:
     if client.request:
         return Chip(tr("waits"), "amber")
-    told = (value for node, value in list(view.decisions)[-RECENT:] if node == me and isinstance(value, Returned))
-    results = [value.reply.result for value in told]
+    returned = (value for node, value in list(view.decisions)[-RECENT:] if node == me and isinstance(value, Returned))
+    results = [value.reply.result for value in returned]
     if not results or results[-1] is None:
         return Chip(tr("done") if results else "")
     return Chip(tr("got {result}", result=brief(results[-1])), tone_of(results[-1]))

@@ -22,10 +22,10 @@ class Operation(NamedTuple):
 
     request: Request
     reply: Reply
-    told_before: int
+    known_slot: int
 
 
-def told_in_any_order(one: Decision, other: Decision) -> bool:
+def decisions_commute(one: Decision, other: Decision) -> bool:
     """Whether two decisions may change places. Clients only notice if one asked before the other was answered."""
     return {type(one.value), type(other.value)} != {Invoked, Returned}
 
@@ -33,10 +33,10 @@ def told_in_any_order(one: Decision, other: Decision) -> bool:
 def operations(view: View) -> Iterator[Operation]:
     """All operations that have returned."""
     latest = 0
-    told_before: dict[Request, int] = {}
-    for _, value in view.chronicle_up_to(told_in_any_order):
+    known_slot: dict[Request, int] = {}
+    for _, value in view.chronicle_up_to(decisions_commute):
         if isinstance(value, Invoked):
-            told_before[value.request] = latest
+            known_slot[value.request] = latest
         elif isinstance(value, Returned):
             latest = max(latest, value.reply.slot)
-            yield Operation(value.request, value.reply, told_before.get(value.request, 0))
+            yield Operation(value.request, value.reply, known_slot.get(value.request, 0))

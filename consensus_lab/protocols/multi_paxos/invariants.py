@@ -250,11 +250,11 @@ def linearizable(view: View) -> str | None:
     This is also the reason for leases. Two servers may believe that they hold one, if one of them is paused. When it
     runs again, the end of its lease is the first thing that it hears.
     """
-    for request, reply, told_before in operations(view):
-        oldest = told_before if isinstance(request.operation, Get) else told_before + 1
+    for request, reply, known_slot in operations(view):
+        oldest = known_slot if isinstance(request.operation, Get) else known_slot + 1
         if reply.slot < oldest:
             seen = f"was answered from slot {reply.slot}"
-            return f"{show(request)} {seen}, though slot {told_before} was known to a client when it was asked"
+            return f"{show(request)} {seen}, though slot {known_slot} was known to a client when it was asked"
     return None
 
 
@@ -268,8 +268,8 @@ def results(view: View) -> str | None:
         for request, result in by_slot.get(machine.applied, ()):
             right = result_of(request, machine)
             if result != right:
-                told = f"was answered {render(result)}, and results in {render(right)}"
-                return f"{show(request)} {told} at slot {machine.applied}"
+                mismatch = f"was answered {render(result)}, and results in {render(right)}"
+                return f"{show(request)} {mismatch} at slot {machine.applied}"
     return None
 
 

@@ -98,12 +98,12 @@ class Leader(Acceptor, Replica):
 
     def votes_told(self) -> dict[int, list[Accept]]:
         """The votes that the promises report, for each slot that is not applied."""
-        told: dict[int, list[Accept]] = defaultdict(list)
+        reported: dict[int, list[Accept]] = defaultdict(list)
         for promise in self.promises.values():
             for vote in promise.votes:
                 if vote.slot > self.applied:
-                    told[vote.slot].append(vote)
-        return told
+                    reported[vote.slot].append(vote)
+        return reported
 
     def choose_command(self, told: list[Accept]) -> Command:
         """P2c for one slot: the command of the highest vote, or a no-op if there is no vote, so that no slot stays

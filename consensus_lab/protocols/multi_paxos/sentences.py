@@ -79,11 +79,11 @@ def _of_phase_1(event: Event) -> str | None:
             )
         case m.Promise(ballot) if len(who) == 1:
             was, now = (getattr(view.processes.get(who[0]), "leads", False) for view in (event.before, event.after))
-            told = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=brief(ballot))
+            clause = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=brief(ballot))
             return (
-                tr("{told}. Now {who} leads.", told=told, who=who)
+                tr("{clause}. Now {who} leads.", clause=clause, who=who)
                 if now and not was
-                else tr("{happened}.", happened=told)
+                else tr("{happened}.", happened=clause)
             )
         case m.Nack(_, promised):
             return tr(
@@ -139,11 +139,11 @@ def _of_heartbeats(event: Event) -> str | None:
     senders, who = event.senders, event.receivers
     commits = [each for each in event.deliveries if isinstance(each.message, m.Commit)]
     if commits and (slot := max(each.message.committed for each in commits)):
-        leaders, told = _names(each.sender for each in commits), _names(sorted(each.to for each in commits))
+        leaders, receivers = _names(each.sender for each in commits), _names(sorted(each.to for each in commits))
         return tr(
             "{senders} {senders:tells|tell} {who} that all up to slot {slot} is chosen.",
             senders=leaders,
-            who=told,
+            who=receivers,
             slot=slot,
         )
     match event.message:

@@ -225,9 +225,9 @@ def groundless_proposal(view: View, address: Address) -> str | None:
     proposal = proposer.proposal
     if not proposer.promise_quorum.reached(proposer.promises):
         return f"{address} issued {show(proposal)} on the promises of {render(set(proposer.promises))} alone"
-    told = highest(vote for vote in proposer.promises.values() if vote)
-    if told is not None and told.value != proposal.value:
-        return f"{address} issued {show(proposal)}, although its promises reported {show(told)}"
+    reported = highest(vote for vote in proposer.promises.values() if vote)
+    if reported is not None and reported.value != proposal.value:
+        return f"{address} issued {show(proposal)}, although its promises reported {show(reported)}"
     return None
 
 

@@ -58,13 +58,13 @@ def _of_proposers(event: Event) -> str | None:
 def _promised(event: Event, ballot: str, proposer: Any) -> str:
     senders, who = event.senders, event.receivers
     votes = [each.message.accepted for each in event.deliveries if isinstance(each.message, m.Promise)]
-    told = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=ballot)
+    text = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=ballot)
     if reported := Names(dict.fromkeys(brief(vote.value) for vote in votes if vote)):
-        told = tr("{told}, and {senders:reports|report} {values}", told=told, senders=senders, values=reported)
+        text = tr("{text}, and {senders:reports|report} {values}", text=text, senders=senders, values=reported)
     before: Any = event.before.processes.get(who[0])
     if proposer and before and proposer.proposal and proposer.proposal != before.proposal:
-        return tr("{told}. Now {who} proposes {value}.", told=told, who=who, value=brief(proposer.proposal.value))
-    return tr("{happened}.", happened=told)
+        return tr("{text}. Now {who} proposes {value}.", text=text, who=who, value=brief(proposer.proposal.value))
+    return tr("{happened}.", happened=text)
 
 
 def _of_acceptors(event: Event) -> str | None:

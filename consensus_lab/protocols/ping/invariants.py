@@ -12,15 +12,15 @@ SERVER = "server"
 @invariant("SUCCESS", "if the caller reports success, the seat is booked")
 def success(view: View) -> str | None:
     booked = {record.seat for record in view.journal(SERVER) if isinstance(record, Booked)}
-    told = [d for d in view.decisions if isinstance(d.value, Success) and d.value.seat not in booked]
-    return f"{told[0].node} reports success, but {told[0].value.seat} is not booked on disk" if told else None
+    wrong = [d for d in view.decisions if isinstance(d.value, Success) and d.value.seat not in booked]
+    return f"{wrong[0].node} reports success, but {wrong[0].value.seat} is not booked on disk" if wrong else None
 
 
 @invariant("FAILURE", "if the caller reports failure, the seat is not booked")
 def failure(view: View) -> str | None:
     booked = {record.seat for record in view.journal(SERVER) if isinstance(record, Booked)}
-    told = [d for d in view.decisions if isinstance(d.value, Failure) and d.value.seat in booked]
-    return f"{told[0].node} reports failure, but {told[0].value.seat} is booked" if told else None
+    wrong = [d for d in view.decisions if isinstance(d.value, Failure) and d.value.seat in booked]
+    return f"{wrong[0].node} reports failure, but {wrong[0].value.seat} is booked" if wrong else None
 
 
 @invariant("ONCE", "no seat is booked twice")

@@ -37,11 +37,11 @@ def commands_in(state: bytes) -> tuple[bytes | None, ...]:
     return tuple(None if word == OWN_ENTRY else word for word in state.split())
 
 
-def is_well_formed(said: Any) -> bool:
+def is_well_formed(entry: Any) -> bool:
     """Whether this is a `Deliver` or an `Install` with fields of the right types."""
-    if type(said) is Deliver:
-        return type(said.index) is int and (said.command is None or type(said.command) is bytes)
-    return type(said) is Install and type(said.index) is int and type(said.state) is bytes
+    if type(entry) is Deliver:
+        return type(entry.index) is int and (entry.command is None or type(entry.command) is bytes)
+    return type(entry) is Install and type(entry.index) is int and type(entry.state) is bytes
 
 
 class Application(Process):
@@ -68,17 +68,17 @@ class Application(Process):
                 self._application_applies(effect.value, ctx)
         return has_rule
 
-    def _application_applies(self, said: Deliver | Install, ctx: Context) -> None:
-        news = (said.command,) if isinstance(said, Deliver) else commands_in(said.state)
-        if self._application_compacts and isinstance(said, Install) and (old := self._application_log):
+    def _application_applies(self, entry: Deliver | Install, ctx: Context) -> None:
+        news = (entry.command,) if isinstance(entry, Deliver) else commands_in(entry.state)
+        if self._application_compacts and isinstance(entry, Install) and (old := self._application_log):
             ctx.send(ctx.me, Compact(len(old), state_of(old)))  # it was begun before, and is ready too late
-        log = self._application_log = self._application_log + news if isinstance(said, Deliver) else news
+        log = self._application_log = self._application_log + news if isinstance(entry, Deliver) else news
         asked = self._application_asked
         for command, client in asked:
             if command in news:
                 ctx.send(client, Confirmation(command))
         self._application_asked = tuple(pair for pair in asked if pair[0] not in news)
-        if self._application_compacts and isinstance(said, Deliver) and len(log) % self._application_compacts == 0:
+        if self._application_compacts and isinstance(entry, Deliver) and len(log) % self._application_compacts == 0:
             ctx.send(ctx.me, Compact(len(log), state_of(log)))
 
     def _application_begins(self, recovered: Recovered, ctx: Context) -> None:

@@ -49,13 +49,13 @@ class Deliveries:
         self.submitted: set[Command] = {None}
         self.disorder: str | None = None
         self.conflict: Conflict | None = None
-        for node, said in decisions:
-            kind = type(said)
+        for node, event in decisions:
+            kind = type(event)
             if kind is Deliver or kind is Install:
-                self._add(self.latest.get(node) or self._begin(node), said)
+                self._add(self.latest.get(node) or self._begin(node), event)
             elif kind is Submitted:
-                self.submitted.add(said.command)
-                self.waiting[node] = said.command
+                self.submitted.add(event.command)
+                self.waiting[node] = event.command
             elif kind is Confirmation:
                 self.waiting.pop(node, None)
             elif kind is Restarted:
@@ -73,17 +73,17 @@ class Deliveries:
         self.lives.append(life)
         return life
 
-    def _add(self, life: Life, said: Any) -> None:
-        mistake = _out_of_order(life, said)
+    def _add(self, life: Life, entry: Any) -> None:
+        mistake = _out_of_order(life, entry)
         if mistake:
             self.disorder = self.disorder or mistake
             return
         known = len(life.commands)
-        if type(said) is Deliver:
-            life.commands.append(said.command)
+        if type(entry) is Deliver:
+            life.commands.append(entry.command)
         else:
-            life.commands += commands_in(said.state)[known:]
-            life.installed = said.index
+            life.commands += commands_in(entry.state)[known:]
+            life.installed = entry.index
         for place in range(known, len(life.commands)):
             if place == len(self.firsts):
                 self.firsts.append(life)
@@ -91,18 +91,18 @@ class Deliveries:
                 self.conflict = self.conflict or Conflict(place + 1, self.firsts[place], life)
 
 
-def _out_of_order(life: Life, said: Any) -> str | None:
+def _out_of_order(life: Life, entry: Any) -> str | None:
     """Why this announcement cannot be the next one of this life."""
     server, last = life.server, len(life.commands)
-    if not is_well_formed(said):
-        return f"{server} announces {render(said)}, but an index is an int, and a command or a state is bytes"
-    if type(said) is Install:
-        if (held := len(commands_in(said.state))) != said.index:
-            return f"{server} installs at index {said.index} a state that belongs to index {held}"
-        if said.index < last:
-            return f"{server} installs the state of index {said.index} after it has delivered index {last}"
-    elif said.index != last + 1:
+    if not is_well_formed(entry):
+        return f"{server} announces {render(entry)}, but an index is an int, and a command or a state is bytes"
+    if type(entry) is Install:
+        if (held := len(commands_in(entry.state))) != entry.index:
+            return f"{server} installs at index {entry.index} a state that belongs to index {held}"
+        if entry.index < last:
+            return f"{server} installs the state of index {entry.index} after it has delivered index {last}"
+    elif entry.index != last + 1:
         if not last:
-            return f"{server} begins with index {said.index}, but after each start the first index is 1"
-        return f"{server} delivers index {said.index} after index {last}"
+            return f"{server} begins with index {entry.index}, but after each start the first index is 1"
+        return f"{server} delivers index {entry.index} after index {last}"
     return None

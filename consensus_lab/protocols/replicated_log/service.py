@@ -35,9 +35,9 @@ class Log(Service):
         """The fuzzer asks this often, so only the last word of each client is looked for."""
         clients = view.cast.clients
         last: dict[Address, Any] = {}
-        for node, said in reversed(view.decisions):
+        for node, event in reversed(view.decisions):
             if node in clients and node not in last:
-                last[node] = said
+                last[node] = event
                 if len(last) == len(clients):
                     break
         waits = (client for client in clients if isinstance(last.get(client), Submitted))

@@ -126,11 +126,11 @@ class PaxosCommitCoordinator(Acceptor, Coordinator):
                 self.ballot = BOTTOM
 
 
-def newest(told: Iterable[Accept]) -> frozenset[Address]:
+def newest(reported: Iterable[Accept]) -> frozenset[Address]:
     """The votes accepted in the latest ballot. In ballot 0, all votes that any coordinator has heard."""
-    told = list(told)
-    latest = max((vote.ballot for vote in told), default=BOTTOM)
-    return frozenset().union(*(vote.value for vote in told if vote.ballot == latest))
+    reported = list(reported)
+    latest = max((vote.ballot for vote in reported), default=BOTTOM)
+    return frozenset().union(*(vote.value for vote in reported if vote.ballot == latest))
 
 
 @dataclass

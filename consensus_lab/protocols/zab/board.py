@@ -62,8 +62,8 @@ def clients(view: View) -> Board:
     peers = remembered(view)
     cells = {(me, STATE): Chip(_state(peer.history.application)) for me, peer in peers.items()}
     for answer in reversed([*islice(reversed(getattr(view, "answers", ())), MOST)]):
-        told = _answer(answer.message, peers[answer.sender].history.application)
-        cells[answer.sender, ANSWER] = Chip(told)
+        text = _answer(answer.message, peers[answer.sender].history.application)
+        cells[answer.sender, ANSWER] = Chip(text)
     for me in (me for me, peer in peers.items() if peer.unanswered or peer.waiting):
         cells[me, ANSWER] = Chip(tr("not yet"), "amber")
     return _with(board(view), {STATE: tr("data"), ANSWER: tr("answer")}, cells)

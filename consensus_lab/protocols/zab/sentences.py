@@ -33,8 +33,8 @@ def phase(message: Any) -> str | None:
 def say(event: Event) -> str | None:
     """One sentence for a round: its most important result, or else what has arrived."""
     for part in (election.stepping_down, _elected, _discovery, _synchronization, _broadcast, _requests, _others):
-        if told := part(event):
-            return told
+        if sentence := part(event):
+            return sentence
     return election.say(event)
 
 
@@ -200,8 +200,8 @@ def _others(event: Event) -> str | None:
                 "{senders} asks {who} whether session {session} is open.", senders=senders, who=who, session=session
             )
         case m.REVALIDATE(session, _, valid):
-            told = tr("session open") if valid else tr("session closed")
-            return tr("{senders} answers {who}: {told}.", senders=senders, who=who, told=told)
+            answer = tr("session open") if valid else tr("session closed")
+            return tr("{senders} answers {who}: {answer}.", senders=senders, who=who, answer=answer)
         case m.Closed():
             return tr("{who} {who:notices|notice} that a connection is gone.", who=who)
     return None

@@ -92,7 +92,7 @@ def server(sid: int = 1, servers: int = 3, *, kind: type[Peer] = Peer, zxid: Zxi
     return kind(sid, quorum, frozenset(), current_epoch=0, accepted_epoch=0, last_zxid=zxid)
 
 
-def told(peer: Peer, message: Any, sender: Address = "n2") -> tuple[Any, ...]:
+def receive(peer: Peer, message: Any, sender: Address = "n2") -> tuple[Any, ...]:
     """The effects with which `peer` (n1, unless it is another) answers one message."""
     ctx = Context(f"n{peer.sid}", sender)
     assert peer.receive(message, ctx), f"{peer} has no rule for {message}"

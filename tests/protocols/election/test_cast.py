@@ -55,7 +55,7 @@ def notifications(start: World, trace: WorldTrace) -> int:
     return len(start.network.flight) + messages_by_name(trace)["Notification"]
 
 
-def until_all_is_said(servers: int, picker) -> tuple[World, WorldTrace]:
+def until_quiet(servers: int, picker) -> tuple[World, WorldTrace]:
     start = World.of(cast(servers))
     return start, play(start, picker, until=lambda world: not world.network.flight)
 
@@ -68,14 +68,14 @@ def best_first(world: World):
 
 @pytest.mark.parametrize("servers", SIZES)
 def test_the_dearest_election_is_the_one_in_which_votes_arrive_from_the_worst_to_the_best(servers: int):
-    start, trace = until_all_is_said(servers, Rounds())
+    start, trace = until_quiet(servers, Rounds())
     assert notifications(start, trace) == worst_cost(servers).messages == servers * (servers**2 - 1) // 2
     assert (deepest(trace[-1].world) if trace else 0) == worst_cost(servers).delays
 
 
 @pytest.mark.parametrize("servers", SIZES)
 def test_the_cheapest_election_is_the_one_in_which_the_best_vote_arrives_first(servers: int):
-    start, trace = until_all_is_said(servers, Human(best_first))
+    start, trace = until_quiet(servers, Human(best_first))
     assert notifications(start, trace) == best_cost(servers).messages == (2 * servers - 1) * (servers - 1)
 
 

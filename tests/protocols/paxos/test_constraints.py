@@ -41,14 +41,14 @@ def fallen(performance: Performance) -> dict[str, int]:
 
 @pytest.mark.parametrize("constraint", STORIES)
 def test_without_it_agreement_falls_or_nothing_is_ever_learned(constraint: str):
-    told = load_scenario(f"paxos/{STORIES[constraint]}").perform()
-    assert told.succeeded
-    assert constraint in told.announced
-    assert fallen(told)[constraint] <= fallen(told).get("Agreement", len(told.trace))
+    performance = load_scenario(f"paxos/{STORIES[constraint]}").perform()
+    assert performance.succeeded
+    assert constraint in performance.announced
+    assert fallen(performance)[constraint] <= fallen(performance).get("Agreement", len(performance.trace))
     if constraint == "P1":
-        assert not told.end.decisions
+        assert not performance.end.decisions
     else:
-        assert "Agreement" in told.announced
+        assert "Agreement" in performance.announced
 
 
 # -- P1: what it is for, and what it is not for -----------------------------------------------------------------------
@@ -89,7 +89,7 @@ def test_every_invariant_can_fall():
     seen = {name for story in stories for name in fallen(held_to_everything(story))}
 
     class Inventor(Proposer):
-        def choose_value(self, told: list[Accept]) -> Any:
+        def choose_value(self, reported: list[Accept]) -> Any:
             return "a colour that nobody wished for"
 
     end = play(World.of(cast(1, proposer=Inventor)), Rounds())[-1].world

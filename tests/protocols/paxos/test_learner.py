@@ -11,7 +11,7 @@ from consensus_lab.scenarios.costs import measure, messages_by_name
 from consensus_lab.sim import World, WorldTrace
 from consensus_lab.sim.pickers import Rounds, Seeded, play
 from tests.protocols.paxos.casting import learner
-from tests.protocols.two_phase_commit.running import told
+from tests.protocols.two_phase_commit.running import receive
 
 VOTE = Accepted(Ballot(1, "p1"), "red")
 LEARNED = (CancelTimer(NothingLearned()), Decide("red"))
@@ -19,53 +19,53 @@ LEARNED = (CancelTimer(NothingLearned()), Decide("red"))
 
 def test_it_learns_from_a_majority_and_notifies_the_proposer_of_the_ballot():
     mine = learner()
-    assert told(mine, VOTE, "a1") == ()
-    assert told(mine, VOTE, "a1") == (), "the same vote twice is one vote"
-    assert told(mine, VOTE, "a2") == (*LEARNED, Send("p1", Decided("red")))
-    assert told(mine, VOTE, "a3") == ()
+    assert receive(mine, VOTE, "a1") == ()
+    assert receive(mine, VOTE, "a1") == (), "the same vote twice is one vote"
+    assert receive(mine, VOTE, "a2") == (*LEARNED, Send("p1", Decided("red")))
+    assert receive(mine, VOTE, "a3") == ()
 
 
 def test_votes_for_one_value_in_two_ballots_do_not_add_up():
     mine = learner()
-    told(mine, VOTE, "a1")
-    assert told(mine, Accepted(Ballot(2, "p1"), "red"), "a2") == ()
+    receive(mine, VOTE, "a1")
+    assert receive(mine, Accepted(Ballot(2, "p1"), "red"), "a2") == ()
     assert mine.chosen is None
 
 
 def test_a_stranger_has_no_vote():
     mine = learner()
-    told(mine, VOTE, "a1")
-    assert told(mine, VOTE, "a9") == ()
+    receive(mine, VOTE, "a1")
+    assert receive(mine, VOTE, "a9") == ()
 
 
 def test_a_value_chosen_again_in_a_higher_ballot_is_news_to_that_ballots_proposer_only():
     mine = learner()
     for acceptor in ("a1", "a2"):
-        told(mine, VOTE, acceptor)
+        receive(mine, VOTE, acceptor)
     again = Accepted(Ballot(2, "p2"), "red")
-    told(mine, again, "a1")
-    assert told(mine, again, "a3") == (Send("p2", Decided("red")),)
+    receive(mine, again, "a1")
+    assert receive(mine, again, "a3") == (Send("p2", Decided("red")),)
 
 
 def test_a_distinguished_learner_sends_the_value_to_the_others():
     mine = learner(audience=frozenset({"l2", "l3"}))
-    told(mine, VOTE, "a1")
-    assert told(mine, VOTE, "a2") == (*LEARNED, *(Send(to, Decided("red")) for to in ("l2", "l3", "p1")))
+    receive(mine, VOTE, "a1")
+    assert receive(mine, VOTE, "a2") == (*LEARNED, *(Send(to, Decided("red")) for to in ("l2", "l3", "p1")))
 
 
 def test_it_takes_over_a_chosen_value_and_decides_once():
     mine = learner()
-    assert told(mine, Decided("red"), "l1") == LEARNED
-    assert told(mine, Decided("red"), "l1") == ()
+    assert receive(mine, Decided("red"), "l1") == LEARNED
+    assert receive(mine, Decided("red"), "l1") == ()
 
 
 @pytest.mark.parametrize("began", [Start(), Recovered()])
 def test_without_a_value_it_asks_the_proposers_in_turn(began: object):
     mine = learner()
     again = SetTimer(NothingLearned(), *LEARN_WITHIN)
-    assert told(mine, began, "me") == (again,)
+    assert receive(mine, began, "me") == (again,)
     for asked in ("p1", "p2", "p1"):
-        assert told(mine, NothingLearned(), "me") == (Send(asked, Inquire()), again)
+        assert receive(mine, NothingLearned(), "me") == (Send(asked, Inquire()), again)
 
 
 # -- the three ways, by their messages --------------------------------------------------------------------------------

@@ -22,7 +22,7 @@ from consensus_lab.protocols.paxos.messages import (
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.server import Server, server_of
 from tests.protocols.paxos.casting import RED
-from tests.protocols.two_phase_commit.running import told
+from tests.protocols.two_phase_commit.running import receive
 
 
 def server(**parameters: object) -> Server:
@@ -47,19 +47,19 @@ def test_its_journal_holds_the_records_of_its_proposer_and_of_its_acceptor():
 
 def test_its_next_ballot_is_above_its_own_promise():
     mine = server()
-    told(mine, Prepare(Ballot(6, "s3")), "s3")
-    assert told(mine, Propose("red"))[0] == Force(Round(Ballot(7, "me")))
+    receive(mine, Prepare(Ballot(6, "s3")), "s3")
+    assert receive(mine, Propose("red"))[0] == Force(Round(Ballot(7, "me")))
 
 
 def test_it_sends_messages_to_itself_like_to_others():
-    assert Send("s1", Prepare(Ballot(1, "me"))) in told(server(), Propose("red"))
+    assert Send("s1", Prepare(Ballot(1, "me"))) in receive(server(), Propose("red"))
 
 
 def test_its_proposer_knows_the_value_that_its_learner_has_learned():
     mine = server()
-    told(mine, Propose("blue"))
-    told(mine, Accepted(Ballot(1, "s2"), "red"), "s2")
-    effects = told(mine, Accepted(Ballot(1, "s2"), "red"), "s3")
+    receive(mine, Propose("blue"))
+    receive(mine, Accepted(Ballot(1, "s2"), "red"), "s2")
+    effects = receive(mine, Accepted(Ballot(1, "s2"), "red"), "s3")
     assert Decide("red") in effects
     assert Send(CLIENT, Decided("red")) in effects
     assert mine.state is State.DONE
@@ -67,15 +67,15 @@ def test_its_proposer_knows_the_value_that_its_learner_has_learned():
 
 def test_both_roles_know_the_value_from_a_distinguished_learner():
     mine = server(learning="distinguished")
-    told(mine, Propose("blue"))
-    effects = told(mine, Decided("red"), "s2")
+    receive(mine, Propose("blue"))
+    effects = receive(mine, Decided("red"), "s2")
     assert {Decide("red"), Send(CLIENT, Decided("red"))} <= set(effects)
 
 
 def test_in_the_dark_it_has_its_own_proposer_find_out_unless_that_is_at_work_already():
     mine = server()
-    assert Force(Round(Ballot(1, "me"))) in told(mine, NothingLearned(), "me")
-    assert not any(isinstance(effect, Force) for effect in told(mine, NothingLearned(), "me"))
+    assert Force(Round(Ballot(1, "me"))) in receive(mine, NothingLearned(), "me")
+    assert not any(isinstance(effect, Force) for effect in receive(mine, NothingLearned(), "me"))
 
 
 class Deaf(Acceptor):
@@ -88,7 +88,7 @@ def test_a_rule_overridden_in_a_role_is_overridden_in_the_server():
     assert server_of(Proposer, Acceptor, Learner) is Server
     assert kind is server_of(Proposer, Deaf, Learner)
     process = cast(servers=3, acceptor=Deaf).fresh("s1")
-    assert told(process, Prepare(Ballot(1, "s2")), "s2")[0].text == "pardon?"
+    assert receive(process, Prepare(Ballot(1, "s2")), "s2")[0].text == "pardon?"
     assert isinstance(process, Deaf | Server)
 
 
@@ -98,8 +98,8 @@ def test_two_roles_overridden_are_both_overridden():
             pass
 
     process = cast(servers=3, acceptor=Deaf, proposer=Silent, retry="eager").fresh("s1")
-    assert told(process, Propose("red")) == ()
-    assert told(process, Prepare(Ballot(1, "s2")), "s2")[0].text == "pardon?"
+    assert receive(process, Propose("red")) == ()
+    assert receive(process, Prepare(Ballot(1, "s2")), "s2")[0].text == "pardon?"
 
 
 def test_the_rules_of_several_bases_are_all_there_the_first_bases_first():

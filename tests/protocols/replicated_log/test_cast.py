@@ -28,12 +28,12 @@ def played(played_cast: Cast, seconds: float = 3.0) -> Stage:
     return stage
 
 
-def of_s1(*said: Any) -> Deliveries:
-    return Deliveries(Decision("s1", each) for each in said)
+def of_s1(*entries: Any) -> Deliveries:
+    return Deliveries(Decision("s1", each) for each in entries)
 
 
 @pytest.mark.parametrize(
-    ("said", "mistake"),
+    ("entries", "mistake"),
     [
         ([Deliver(1, A), Deliver(2, None), Restarted(), Deliver(1, A)], None),
         ([Deliver(1, A), Install(2, b"a1 -"), Deliver(3, B), Install(3, b"a1 - b1")], None),
@@ -44,8 +44,8 @@ def of_s1(*said: Any) -> Deliveries:
         ([Deliver(1, "a1")], "a command or a state is bytes"),  # type: ignore[arg-type]
     ],
 )
-def test_the_indexes_run_from_one_after_each_start(said: list[Any], mistake: str | None) -> None:
-    found = of_s1(*said).disorder
+def test_the_indexes_run_from_one_after_each_start(entries: list[Any], mistake: str | None) -> None:
+    found = of_s1(*entries).disorder
     assert found is None if mistake is None else mistake in str(found)
 
 
@@ -68,7 +68,7 @@ def test_the_first_client_repeats_its_command_and_the_others_make_new_ones() -> 
         def order(self, submit: Any, ctx: Any) -> None:
             pass
 
-    made = [said.command for _, said in played(cast(server=Deaf)).world.decisions if isinstance(said, Submitted)]
+    made = [event.command for _, event in played(cast(server=Deaf)).world.decisions if isinstance(event, Submitted)]
     assert [command for command in made if command.startswith(b"a")] == [A]
     assert {B, b"b2"} <= set(made)
 

@@ -31,7 +31,7 @@ from consensus_lab.protocols.three_phase_commit.participant import (
     REQUEST_WITHIN,
     Participant,
 )
-from tests.protocols.two_phase_commit.running import deaf, told
+from tests.protocols.two_phase_commit.running import deaf, receive
 
 PREPARED = Prepared("T", undo="old", redo="T")
 VERDICTS = pytest.mark.parametrize("verdict", [Commit("T"), Abort("T")])
@@ -59,7 +59,7 @@ def prepared() -> Participant:
 
 def recovering(*journal: Any) -> Participant:
     participant = fresh(*journal)
-    told(participant, Recovered())
+    receive(participant, Recovered())
     return participant
 
 
@@ -71,12 +71,12 @@ def in_state(state: State) -> Participant:
 
 
 def test_it_sets_a_timer_for_the_first_request():
-    assert told(fresh(), Start()) == (timer(RequestOverdue("T"), REQUEST_WITHIN),)
+    assert receive(fresh(), Start()) == (timer(RequestOverdue("T"), REQUEST_WITHIN),)
 
 
 def test_its_promise_is_forced_before_its_yes_and_nothing_is_executed():
     participant = fresh()
-    effects = told(participant, CanCommit("T"), "c")
+    effects = receive(participant, CanCommit("T"), "c")
     assert effects == (
         CancelTimer(RequestOverdue("T")),
         Force(Promised("T")),
@@ -87,23 +87,23 @@ def test_its_promise_is_forced_before_its_yes_and_nothing_is_executed():
 
 
 def test_a_no_is_a_unilateral_abort():
-    effects = told(fresh(willing=False), CanCommit("T"), "c")
+    effects = receive(fresh(willing=False), CanCommit("T"), "c")
     assert effects[1:] == (Force(Abort("T")), Send("c", No("T")), Decide(Abort("T")))
 
 
 @pytest.mark.parametrize("reason", [RequestOverdue("T"), Recovered()])
 def test_before_it_has_promised_it_may_abort_alone(reason: Any):
-    assert Decide(Abort("T")) in told(fresh(), reason)
+    assert Decide(Abort("T")) in receive(fresh(), reason)
 
 
 def test_a_repeated_request_gets_the_same_vote():
-    assert told(ready(), CanCommit("T"), "c") == (Send("c", Yes("T")),)
-    assert told(fresh(Abort("T")), CanCommit("T"), "c") == (Send("c", No("T")),)
+    assert receive(ready(), CanCommit("T"), "c") == (Send("c", Yes("T")),)
+    assert receive(fresh(Abort("T")), CanCommit("T"), "c") == (Send("c", No("T")),)
 
 
 def test_after_precommit_it_executes_and_acknowledges_when_undo_and_redo_are_on_disk():
     participant = ready()
-    effects = told(participant, PreCommit("T"), "c")
+    effects = receive(participant, PreCommit("T"), "c")
     assert effects == (
         CancelTimer(PreCommitOverdue("T")),
         Force(PREPARED),
@@ -115,17 +115,17 @@ def test_after_precommit_it_executes_and_acknowledges_when_undo_and_redo_are_on_
 
 @pytest.mark.parametrize("state", [State.PRECOMMIT, State.COMMIT])
 def test_a_repeated_precommit_is_acknowledged_again(state: State):
-    assert told(in_state(state), PreCommit("T"), "c") == (Send("c", PreAck("T")),)
+    assert receive(in_state(state), PreCommit("T"), "c") == (Send("c", PreAck("T")),)
 
 
 def test_uncertain_and_out_of_patience_it_aborts():
-    effects = told(ready(), PreCommitOverdue("T"))
+    effects = receive(ready(), PreCommitOverdue("T"))
     assert effects == (Force(Abort("T")), CancelTimer(PreCommitOverdue("T")), Decide(Abort("T")))
 
 
 def test_prepared_and_out_of_patience_it_commits():
     participant = prepared()
-    effects = told(participant, CommitOverdue("T"))
+    effects = receive(participant, CommitOverdue("T"))
     assert effects == (Force(Commit("T")), CancelTimer(CommitOverdue("T")), Decide(Commit("T")))
     assert (participant.value, participant.lock) == ("T", None)
 
@@ -134,7 +134,7 @@ def test_prepared_and_out_of_patience_it_commits():
 @VERDICTS
 def test_it_follows_the_decision_in_every_state(state: State, verdict: Verdict):
     participant = in_state(state)
-    effects = told(participant, verdict, "c")
+    effects = receive(participant, verdict, "c")
     assert effects[0] == Force(verdict)
     assert effects[2:] == (Decide(verdict), Send("c", Ack("T")))
     assert participant.value == ("T" if isinstance(verdict, Commit) else "old")
@@ -143,20 +143,20 @@ def test_it_follows_the_decision_in_every_state(state: State, verdict: Verdict):
 
 @VERDICTS
 def test_only_the_coordinator_gets_an_acknowledgement(verdict: Verdict):
-    assert told(fresh(verdict), verdict, "c") == (Send("c", Ack("T")),)
-    assert told(fresh(verdict), verdict, "other") == ()
+    assert receive(fresh(verdict), verdict, "c") == (Send("c", Ack("T")),)
+    assert receive(fresh(verdict), verdict, "other") == ()
 
 
 def test_it_keeps_its_decision_and_reports_a_contradicting_verdict():
     for mine, other in ((Commit("T"), Abort("T")), (Abort("T"), Commit("T"))):
         participant = fresh(mine)
-        assert [type(effect) for effect in told(participant, other, "c")] == [Note]
+        assert [type(effect) for effect in receive(participant, other, "c")] == [Note]
         assert participant.verdict == mine
 
 
 @VERDICTS
 def test_it_also_answers_nodes_in_doubt(verdict: Verdict):
-    assert told(fresh(verdict), DecisionRequest("T"), "other") == (Send("other", verdict),)
+    assert receive(fresh(verdict), DecisionRequest("T"), "other") == (Send("other", verdict),)
 
 
 @pytest.mark.parametrize("state", [State.INIT, State.READY, State.PRECOMMIT, State.RECOVERING])
@@ -175,8 +175,8 @@ def test_after_a_crash_in_doubt_it_only_asks(journal: tuple):
         Send("other", DecisionRequest("T")),
         timer(DecisionOverdue("T"), ASK_AGAIN_AFTER),
     )
-    assert told(participant, Recovered()) == asks
-    assert told(participant, DecisionOverdue("T")) == asks
+    assert receive(participant, Recovered()) == asks
+    assert receive(participant, DecisionOverdue("T")) == asks
     for late in (PreCommit("T"), CanCommit("T"), PreCommitOverdue("T"), CommitOverdue("T")):
         assert deaf(participant, late, "c"), "the others went on without it"
 
@@ -188,4 +188,4 @@ def test_its_journal_restores_its_work_and_its_lock():
 
 @VERDICTS
 def test_back_from_a_crash_with_a_verdict_it_announces_it_again(verdict: Verdict):
-    assert told(fresh(Promised("T"), PREPARED, verdict), Recovered()) == (Decide(verdict),)
+    assert receive(fresh(Promised("T"), PREPARED, verdict), Recovered()) == (Decide(verdict),)

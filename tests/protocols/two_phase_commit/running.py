@@ -53,7 +53,7 @@ def has_decided(participant: Participant) -> bool:
     return participant.state in (State.COMMIT, State.ABORT)
 
 
-def told(process: Process, message: Any, sender: Address = CLIENT) -> tuple[Any, ...]:
+def receive(process: Process, message: Any, sender: Address = CLIENT) -> tuple[Any, ...]:
     """The effects with which `process` answers one message."""
     ctx = Context("me", sender)
     assert process.receive(message, ctx), f"{process} has no rule for {message}"

@@ -26,7 +26,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
 from consensus_lab.protocols.two_phase_commit.presumed_abort import PresumedAbortCoordinator
 from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitCoordinator
 from consensus_lab.sim import World
-from tests.protocols.two_phase_commit.running import after, deaf, told
+from tests.protocols.two_phase_commit.running import after, deaf, receive
 
 BOTH = frozenset({"p1", "p2"})
 CANCEL_VOTES, CANCEL_ACKS = CancelTimer(VotesOverdue("T")), CancelTimer(AcksOverdue("T"))
@@ -42,7 +42,7 @@ def to_both(message: Any) -> tuple[Send, Send]:
 def waiting(kind: type[Coordinator] = Coordinator) -> Coordinator:
     """One that has asked for votes."""
     coordinator = kind(BOTH)
-    told(coordinator, Begin("T"))
+    receive(coordinator, Begin("T"))
     return coordinator
 
 
@@ -50,10 +50,10 @@ def decided(verdict: Verdict, kind: type[Coordinator] = Coordinator) -> Coordina
     """One that has told both of its verdict."""
     coordinator = waiting(kind)
     if isinstance(verdict, Abort):
-        told(coordinator, VotesOverdue("T"))
+        receive(coordinator, VotesOverdue("T"))
     else:
-        told(coordinator, Yes("T"), "p1")
-        told(coordinator, Yes("T"), "p2")
+        receive(coordinator, Yes("T"), "p1")
+        receive(coordinator, Yes("T"), "p2")
     return coordinator
 
 
@@ -67,27 +67,27 @@ def restored(kind: type[Coordinator], *journal: Any) -> Coordinator:
 
 def test_it_requests_all_votes_and_sets_a_timer():
     coordinator = Coordinator(BOTH)
-    assert told(coordinator, Begin("T")) == (*to_both(VoteRequest("T")), WAIT_FOR_VOTES)
+    assert receive(coordinator, Begin("T")) == (*to_both(VoteRequest("T")), WAIT_FOR_VOTES)
     assert coordinator.state is State.WAIT
 
 
 def test_presumed_commit_records_that_it_collects_before_it_asks():
     coordinator = PresumedCommitCoordinator(BOTH)
-    assert told(coordinator, Begin("T"))[:3] == (Force(Collecting("T")), *to_both(VoteRequest("T")))
+    assert receive(coordinator, Begin("T"))[:3] == (Force(Collecting("T")), *to_both(VoteRequest("T")))
 
 
 @pytest.mark.parametrize("kind", EVERY)
 def test_one_yes_decides_nothing_while_another_vote_is_missing(kind: type[Coordinator]):
     coordinator = waiting(kind)
-    assert told(coordinator, Yes("T"), "p1") == ()
-    assert told(coordinator, Yes("T"), "p1") == (), "a vote that arrives twice is one vote"
+    assert receive(coordinator, Yes("T"), "p1") == ()
+    assert receive(coordinator, Yes("T"), "p1") == (), "a vote that arrives twice is one vote"
     assert coordinator.state is State.WAIT
 
 
 def test_after_the_last_yes_it_forces_commit_before_it_decides():
     coordinator = waiting()
-    told(coordinator, Yes("T"), "p2")
-    effects = told(coordinator, Yes("T"), "p1")
+    receive(coordinator, Yes("T"), "p2")
+    effects = receive(coordinator, Yes("T"), "p1")
     expected = (Force(Commit("T")), CANCEL_VOTES, Decide(Commit("T")), *to_both(Commit("T")), WAIT_FOR_ACKS)
     assert effects == expected
     assert coordinator.state is State.COMMIT
@@ -95,14 +95,14 @@ def test_after_the_last_yes_it_forces_commit_before_it_decides():
 
 def test_one_no_aborts_and_its_sender_is_not_notified():
     coordinator = waiting()
-    effects = told(coordinator, No("T"), "p1")
+    effects = receive(coordinator, No("T"), "p1")
     assert effects == (Force(Abort("T")), CANCEL_VOTES, Decide(Abort("T")), Send("p2", Abort("T")), WAIT_FOR_ACKS)
     assert coordinator.state is State.ABORT
 
 
 @pytest.mark.parametrize("kind", EVERY)
 def test_a_vote_that_does_not_come_in_time_counts_as_a_no(kind: type[Coordinator]):
-    effects = told(waiting(kind), VotesOverdue("T"))
+    effects = receive(waiting(kind), VotesOverdue("T"))
     assert Decide(Abort("T")) in effects
     assert set(to_both(Abort("T"))) <= set(effects)
 
@@ -132,24 +132,24 @@ def test_a_verdict_is_forced_unless_the_journal_already_implies_it(
     kind: type[Coordinator], verdict: Verdict, forced: bool
 ):
     coordinator = waiting(kind)
-    told(coordinator, Yes("T"), "p1")
-    effects = told(coordinator, Yes("T") if isinstance(verdict, Commit) else VotesOverdue("T"), "p2")
+    receive(coordinator, Yes("T"), "p1")
+    effects = receive(coordinator, Yes("T") if isinstance(verdict, Commit) else VotesOverdue("T"), "p2")
     assert (Force(verdict) in effects) is forced
 
 
 @pytest.mark.parametrize("verdict", [Commit("T"), Abort("T")])
 def test_the_last_acknowledgement_completes_the_transaction(verdict: Verdict):
     coordinator = decided(verdict)
-    assert told(coordinator, Ack("T"), "p2") == ()
-    assert told(coordinator, Ack("T"), "p1") == (CANCEL_ACKS, Append(End("T")))
+    assert receive(coordinator, Ack("T"), "p2") == ()
+    assert receive(coordinator, Ack("T"), "p1") == (CANCEL_ACKS, Append(End("T")))
     assert coordinator.state is State.DONE
 
 
 @pytest.mark.parametrize("verdict", [Commit("T"), Abort("T")])
 def test_it_repeats_the_verdict_only_to_nodes_without_an_acknowledgement(verdict: Verdict):
     coordinator = decided(verdict)
-    told(coordinator, Ack("T"), "p1")
-    assert told(coordinator, AcksOverdue("T")) == (Send("p2", verdict), WAIT_FOR_ACKS)
+    receive(coordinator, Ack("T"), "p1")
+    assert receive(coordinator, AcksOverdue("T")) == (Send("p2", verdict), WAIT_FOR_ACKS)
 
 
 def test_presumed_abort_forgets_an_abort_and_presumed_commit_a_commit_as_soon_as_it_was_sent():
@@ -163,7 +163,7 @@ def test_presumed_abort_forgets_an_abort_and_presumed_commit_a_commit_as_soon_as
 @pytest.mark.parametrize("kind", EVERY)
 @pytest.mark.parametrize("verdict", [Commit("T"), Abort("T")])
 def test_a_node_in_doubt_gets_the_verdict(kind: type[Coordinator], verdict: Verdict):
-    assert told(decided(verdict, kind), DecisionRequest("T"), "p2") == (Send("p2", verdict),)
+    assert receive(decided(verdict, kind), DecisionRequest("T"), "p2") == (Send("p2", verdict),)
 
 
 def test_while_votes_are_missing_it_has_no_answer():
@@ -171,14 +171,14 @@ def test_while_votes_are_missing_it_has_no_answer():
 
 
 def test_a_transaction_that_it_does_not_remember_aborts():
-    effects = told(Coordinator(BOTH), DecisionRequest("T"), "p1")
+    effects = receive(Coordinator(BOTH), DecisionRequest("T"), "p1")
     assert effects[:3] == (Force(Abort("T")), CANCEL_VOTES, Decide(Abort("T")))
     assert set(to_both(Abort("T"))) <= set(effects)
 
 
 def test_an_unknown_transaction_is_presumed_without_a_write():
-    assert told(PresumedAbortCoordinator(BOTH), DecisionRequest("T"), "p1") == (Send("p1", Abort("T")),)
-    assert told(PresumedCommitCoordinator(BOTH), DecisionRequest("T"), "p1") == (Send("p1", Commit("T")),)
+    assert receive(PresumedAbortCoordinator(BOTH), DecisionRequest("T"), "p1") == (Send("p1", Abort("T")),)
+    assert receive(PresumedCommitCoordinator(BOTH), DecisionRequest("T"), "p1") == (Send("p1", Commit("T")),)
 
 
 # -- recovery ---------------------------------------------------------------------------------------------------------
@@ -194,19 +194,19 @@ def test_an_unknown_transaction_is_presumed_without_a_write():
 )
 def test_after_a_crash_it_sends_the_verdict_on_its_disk_again(kind: type, journal: list[Any]):
     coordinator = restored(kind, *journal)
-    effects = told(coordinator, Recovered())
+    effects = receive(coordinator, Recovered())
     assert effects == (Decide(journal[-1]), *to_both(journal[-1]), WAIT_FOR_ACKS)
 
 
 def test_presumed_commit_recovered_while_it_was_collecting_aborts():
-    effects = told(restored(PresumedCommitCoordinator, Collecting("T")), Recovered())
+    effects = receive(restored(PresumedCommitCoordinator, Collecting("T")), Recovered())
     assert effects == (CANCEL_VOTES, Decide(Abort("T")), *to_both(Abort("T")), WAIT_FOR_ACKS)
 
 
 def test_presumed_commit_recovered_with_a_commit_has_forgotten_it_and_presumes_the_same():
     coordinator = restored(PresumedCommitCoordinator, Collecting("T"), Commit("T"))
     assert deaf(coordinator, Recovered())
-    assert told(coordinator, DecisionRequest("T"), "p1") == (Send("p1", Commit("T")),)
+    assert receive(coordinator, DecisionRequest("T"), "p1") == (Send("p1", Commit("T")),)
 
 
 @pytest.mark.parametrize("kind", EVERY)
@@ -229,7 +229,7 @@ def test_recovered_after_the_end_it_has_forgotten_and_presumes_without_deciding(
     # Only a question that is late can come: the asker's own disk holds the verdict, and it heeds no other.
     coordinator = restored(kind, *journal)
     assert deaf(coordinator, Recovered())
-    assert told(coordinator, DecisionRequest("T"), "p1") == (Send("p1", verdict),)
+    assert receive(coordinator, DecisionRequest("T"), "p1") == (Send("p1", verdict),)
 
 
 def test_a_question_after_end_and_crash_causes_no_new_decision():

@@ -131,8 +131,8 @@ def test_an_acknowledgement_without_a_force_is_a_promise_that_two_crashes_break(
         recover p1
         deliver p1 -> coordinator DecisionRequest"""
     end = after(world, script)  # so far nothing is refuted
-    told = end.take(read_choice("deliver coordinator -> p1 Abort", end))
-    assert named(told) == {"AC1", "AC2"}
+    aborted = end.take(read_choice("deliver coordinator -> p1 Abort", end))
+    assert named(aborted) == {"AC1", "AC2"}
 
 
 @pytest.mark.long

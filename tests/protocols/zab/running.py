@@ -99,14 +99,14 @@ def server(sid: int = 1, kind: type[Peer] = Peer, **parameters: Any) -> Peer:
     return peer
 
 
-def told(peer: Peer, message: Any, sender: Address) -> tuple[Effect, ...]:
+def receive(peer: Peer, message: Any, sender: Address) -> tuple[Effect, ...]:
     """The effects with which `peer` answers one message."""
     ctx = Context(f"n{peer.sid}", sender)
     assert peer.receive(message, ctx), f"{peer} has no rule for {message}"
     return ctx.effects
 
 
-def said(effects: tuple[Effect, ...], to: Address | None = None) -> list[Any]:
+def sent_in(effects: tuple[Effect, ...], to: Address | None = None) -> list[Any]:
     """The messages among them, to one address if given."""
     return [effect.message for effect in effects if isinstance(effect, Send) and to in (None, effect.to)]
 

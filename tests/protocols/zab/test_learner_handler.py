@@ -14,7 +14,7 @@ def sync(log: str, peer: tuple[int, int], *, window: int = 500, from_disk: int =
     return sync_follower(history, Zxid(*peer), window, from_disk)
 
 
-def told(made: Sync) -> list[str]:
+def queued(made: Sync) -> list[str]:
     """The queue in short."""
     names = {DIFF: "DIFF", TRUNC: "TRUNC", SNAP: "SNAP", PROPOSAL: "P", COMMIT: "C"}
     zxids = [packet.txn.zxid if isinstance(packet, PROPOSAL) else packet.zxid for packet in made.queue]
@@ -70,7 +70,7 @@ def told(made: Sync) -> list[str]:
     ],
 )
 def test_the_way_follows_from_the_last_zxid_and_the_window(log: str, peer: tuple[int, int], options: dict, queue: list):
-    assert told(sync(log, peer, **options)) == queue
+    assert queued(sync(log, peer, **options)) == queue
 
 
 def test_after_a_snapshot_a_learner_has_its_zxid():

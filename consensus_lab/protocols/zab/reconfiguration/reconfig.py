@@ -159,10 +159,10 @@ class ReconfigPeer(Peer):
         """Put the latest configuration before NEWLEADER. Observers only get committed ones."""
         for packet in packets:
             if type(packet) is NEWLEADER and self.configuration is not None:
-                yield Proposed(self.told_to(learner))
+                yield Proposed(self.first_configuration(learner))
             yield packet
 
-    def told_to(self, learner: Address) -> Configuration:
+    def first_configuration(self, learner: Address) -> Configuration:
         """Return the configuration with which a learner begins."""
         assert self.configuration is not None
         handler = self.handlers.get(learner)
@@ -256,7 +256,7 @@ class ReconfigPeer(Peer):
         self.observe(INFORM(inform.txn), ctx)
 
     @upon(Proposed, when=LEARNING)
-    def learn_configuration(self, told: Proposed, ctx: Context) -> None:
+    def learn_configuration(self, proposed: Proposed, ctx: Context) -> None:
         """Take the configuration with which the leader's epoch begins. It replaces one that was never committed.
 
         If the epoch has begun long ago, it may be one that is only proposed. Then its transaction has come before, and
@@ -264,9 +264,9 @@ class ReconfigPeer(Peer):
         """
         uncommitted = self.not_logged[len(self.to_commit) :]
         outstanding = [found for txn in uncommitted if (found := self.configuration_in(txn)) is not None]
-        only_proposed = any(each.version == told.configuration.version for each in outstanding)
-        self.epoch_begins_with = None if only_proposed else told.configuration
-        for configuration in (told.configuration, *outstanding):
+        only_proposed = any(each.version == proposed.configuration.version for each in outstanding)
+        self.epoch_begins_with = None if only_proposed else proposed.configuration
+        for configuration in (proposed.configuration, *outstanding):
             self.see(configuration, ctx)
 
     def go_live(self, uptodate: UPTODATE, ctx: Context) -> None:
