@@ -67,9 +67,9 @@ Claim = Always | Quiescent | Sometimes
 
 def in_words(predicate: Callable[..., object]) -> str:
     """The first line of a predicate's docstring, or its name."""
-    told = (predicate.__doc__ or "").strip().partition("\n")[0]
+    summary = (predicate.__doc__ or "").strip().partition("\n")[0]
     name = getattr(predicate, "__name__", type(predicate).__name__).replace("_", " ")
-    return told.removesuffix(".") or ("the goal" if "lambda" in name else name)
+    return summary.removesuffix(".") or ("the goal" if "lambda" in name else name)
 
 
 def as_invariant(claim: Invariant | Predicate) -> Invariant:

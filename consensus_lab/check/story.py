@@ -51,7 +51,7 @@ class Story:
 
     def captions(self) -> dict[int, list[str]]:
         """The sentences before each step and after the last."""
-        captions = {index: [told] for index, told in enumerate(self.sentences)}
+        captions = {index: [text] for index, text in enumerate(self.sentences)}
         captions[len(self.trace)] = self.ending.splitlines()
         return captions
 
@@ -77,7 +77,7 @@ class Story:
         return f"Saved as {path}. It may not replay, because the protocol itself runs on other links."
 
     def __str__(self) -> str:
-        return "\n".join(f"{number:>4}. {told}" for number, told in enumerate(self.sentences, 1))
+        return "\n".join(f"{number:>4}. {text}" for number, text in enumerate(self.sentences, 1))
 
 
 def tell_story(cast: Cast, claim: Claim, found: Found, bound: Bound, *, native: bool = True) -> Story:

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.check import Bound
-from consensus_lab.check.engine.cached_moves import Move
+from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.story import repeating
 from consensus_lab.kernel import Address, Cast, Context, Links
@@ -57,7 +57,7 @@ casts = st.one_of(
 )
 
 
-def walk(space: Space, picks: list[int]) -> list[tuple[int, Move]]:
+def walk(space: Space, picks: list[int]) -> list[tuple[int, CachedMove]]:
     """States along a random trail, each with the move taken there."""
     state, trail = space.initial, []
     for pick in picks:

@@ -58,8 +58,8 @@ def test_a_search_begins_where_a_scenario_or_a_trace_ends(tmp_path: Path) -> Non
         "sync p1\nsync p2\ncrash coordinator\n"
     )
     assert CliRunner().invoke(main, ["run", str(story), "--trace", str(trace)]).exit_code == 0
-    for told in (story, trace):
-        shown = invoke("two-phase-commit", "--after", str(told), "--blocked", "--fail-stop")
+    for source in (story, trace):
+        shown = invoke("two-phase-commit", "--after", str(source), "--blocked", "--fail-stop")
         assert shown.exit_code == 1
         assert shown.output.startswith("DECIDED (every node that is up has decided): refuted, p1 is undecided")
         assert "; after 6 given steps, which the bound does not count" in shown.output

@@ -44,9 +44,9 @@ def test_a_branch_of_a_rule_shows_in_its_outcomes() -> None:
 
 
 def test_unreached_rules_are_named() -> None:
-    told = "\n".join(run().summary())
-    assert "never Coordinator.accept_refusal, Coordinator.give_up" in told
-    assert "faults:   none" in told
+    summary = "\n".join(run().summary())
+    assert "never Coordinator.accept_refusal, Coordinator.give_up" in summary
+    assert "faults:   none" in summary
 
 
 def test_a_table_distinguishes_a_missing_rule_from_an_unreached_one() -> None:

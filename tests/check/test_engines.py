@@ -177,8 +177,8 @@ def test_a_limit_that_was_hit_never_passes_whichever_the_engine() -> None:
 
 
 def test_a_search_by_fingerprints_reports_its_error_probability() -> None:
-    told = "at risk:  one state may have been taken for another, with a probability of at most 4e-17"
-    assert told in str(by_numpy(counters(requests=2)).sometimes(lambda view: view.processes["a"].count == 3))
+    line = "at risk:  one state may have been taken for another, with a probability of at most 4e-17"
+    assert line in str(by_numpy(counters(requests=2)).sometimes(lambda view: view.processes["a"].count == 3))
     assert "at risk" not in str(explore(counters(requests=2), engine="python").always(fine))
 
 

@@ -95,15 +95,15 @@ def test_an_endless_rule_is_named_after_ctrl_c(question: list[str], tmp_path: Pa
         assert process.stdout is not None
         assert process.stdout.readline() == "here\n"
         process.send_signal(signal.SIGINT)
-        said = process.stdout.read()
+        output = process.stdout.read()
     assert process.returncode == 3
-    assert said.startswith("not falsified within this budget, and not proved\n")
-    assert re.search(r"searched: \d+ distinct states", said)
-    assert "ended by: an interrupt: coordinator's rule count_vote raised KeyboardInterrupt on 'deliver p1 -> " in said
-    assert re.search(rf"it was still running \({re.escape(str(tmp_path / 'mine.py'))}, line [45]\)", said)
-    assert "   1. coordinator is asked Begin(T1) by its client" in said
+    assert output.startswith("not falsified within this budget, and not proved\n")
+    assert re.search(r"searched: \d+ distinct states", output)
+    assert "ended by: an interrupt: coordinator's rule count_vote raised KeyboardInterrupt on 'deliver p1 -> " in output
+    assert re.search(rf"it was still running \({re.escape(str(tmp_path / 'mine.py'))}, line [45]\)", output)
+    assert "   1. coordinator is asked Begin(T1) by its client" in output
 
 
 def test_the_exit_codes_are_listed_once() -> None:
-    told = CliRunner().invoke(main, ["--help"]).output.partition("Exit codes:")[2].splitlines()
-    assert [line.split()[0] for line in told if line.strip()] == ["0", "1", "2", "3", "130", "141"]
+    lines = CliRunner().invoke(main, ["--help"]).output.partition("Exit codes:")[2].splitlines()
+    assert [line.split()[0] for line in lines if line.strip()] == ["0", "1", "2", "3", "130", "141"]

@@ -20,7 +20,7 @@ from consensus_lab.check.liveness.goals import deciders, everyone_decides
 from consensus_lab.kernel import Cast, Context, Process, Start, message, upon
 from consensus_lab.protocols import paxos, three_phase_commit, two_phase_commit
 from consensus_lab.scenarios.replay import load_trace, replay
-from tests.check.toys import Go, Told, counters
+from tests.check.toys import Go, News, counters
 
 
 def decided(cast: Cast, *, fairness: Fairness = "message", **bound: Any) -> Verdict:
@@ -110,10 +110,10 @@ class Ticking(Process):
 
     @upon(Go)
     def tell(self, go: Go, ctx: Context) -> None:
-        ctx.broadcast(self.peers, Told(1))
+        ctx.broadcast(self.peers, News(1))
 
-    @upon(Told)
-    def hear(self, told: Told, ctx: Context) -> None:
+    @upon(News)
+    def hear(self, news: News, ctx: Context) -> None:
         if not self.heard:
             ctx.decide("heard")
         self.heard = True
@@ -143,7 +143,7 @@ def test_a_node_that_only_ticks_has_acted_but_a_node_that_never_acts_has_not() -
 
 def test_on_a_set_network_messages_can_arrive_again() -> None:
     class Changing(Ticking):
-        def hear(self, told: Told, ctx: Context) -> None:
+        def hear(self, news: News, ctx: Context) -> None:
             self.heard = not self.heard
 
     cast = Cast("changing", {"a": Changing(("a",))}, (("a", Go()),))
@@ -167,14 +167,14 @@ def test_a_limit_that_was_hit_never_passes_as_proof() -> None:
 
 def test_an_error_in_a_rule_is_reported_with_the_run_that_leads_to_it() -> None:
     class Failing(Ticking):
-        def hear(self, told: Told, ctx: Context) -> None:
+        def hear(self, news: News, ctx: Context) -> None:
             raise RuntimeError("deaf")
 
     cast = Cast("ticking", {"a": Failing(("a",))}, (("a", Go()),))
     with pytest.raises(Falsified) as refused:
         explore(cast).eventually(lambda view: view.decisions)
     verdict = refused.value.verdict
-    assert verdict.finding.startswith("a's rule hear raised RuntimeError on Told(1): deaf (")
+    assert verdict.finding.startswith("a's rule hear raised RuntimeError on News(1): deaf (")
     assert verdict.story is not None
     assert [str(step.choice) for step in verdict.story.trace] == ["submit a Go(1)"]
 
@@ -211,9 +211,9 @@ def test_a_loop_is_saved_as_a_trace_with_two_rounds(traces: Path) -> None:
     cast = paxos.cast(2, 1, 1)
     loop = refuted(cast).story
     assert isinstance(loop, LoopStory)
-    told = loop.told()
-    assert f"After {loop.before} steps a cycle of {loop.around} begins, which repeats for ever" in told
-    assert "repeated for ever:" in told
+    report = loop.told()
+    assert f"After {loop.before} steps a cycle of {loop.around} begins, which repeats for ever" in report
+    assert "repeated for ever:" in report
     record, again = load_trace(traces / "refuted.trace")
     played = replay(record, again)
     assert (played.diverged, played.changed) == (None, None)

@@ -101,11 +101,11 @@ def test_code_with_another_input_is_refused_in_a_sentence(command: str, chance: 
     file = tmp_path / "mine.py"
     file.write_text(HEAD.format(chance=chance))
     (tmp_path / "helpers.py").write_text(HELPERS)
-    told: Result = CliRunner().invoke(main, [command, f"{file}:Mine"])
-    assert told.exit_code == 2, told.output
-    assert "consensus-lab: a rule must always do the same" in told.stderr
-    assert why in told.stderr
-    assert "Traceback" not in told.output
+    result: Result = CliRunner().invoke(main, [command, f"{file}:Mine"])
+    assert result.exit_code == 2, result.output
+    assert "consensus-lab: a rule must always do the same" in result.stderr
+    assert why in result.stderr
+    assert "Traceback" not in result.output
 
 
 def test_the_rules_behind_a_story_of_the_user_are_read_too(tmp_path: Path) -> None:
@@ -113,6 +113,6 @@ def test_the_rules_behind_a_story_of_the_user_are_read_too(tmp_path: Path) -> No
     (tmp_path / "helpers.py").write_text(HELPERS)
     story = tmp_path / "story.txt"
     story.write_text("title: Dice\nprotocol: two-phase-commit\ncast: coordinator=./mine.py:Mine\n\nrun\n")
-    told: Result = CliRunner().invoke(main, ["check", str(story)])
-    assert told.exit_code == 2, told.output
-    assert "uses random numbers: random.random" in told.stderr
+    result: Result = CliRunner().invoke(main, ["check", str(story)])
+    assert result.exit_code == 2, result.output
+    assert "uses random numbers: random.random" in result.stderr

@@ -171,7 +171,7 @@ def test_liveness_cannot_be_checked_after_a_trace() -> None:
 @pytest.mark.parametrize("links", Links)
 def test_a_search_cannot_begin_with_more_equal_messages_on_their_way_than_it_allows(links: Links) -> None:
     played = replace(counters(requests=2), links=links)
-    told_twice = taken(played, *[Submit("a", Go())] * 2)
+    sent_twice = taken(played, *[Submit("a", Go())] * 2)
     with pytest.raises(NotProved, match="the limit of 1 equal messages in flight, met before the first step"):
-        explore(played).after(told_twice).always(fine)
-    assert explore(played, copies=2).after(told_twice).always(fine).proved
+        explore(played).after(sent_twice).always(fine)
+    assert explore(played, copies=2).after(sent_twice).always(fine).proved

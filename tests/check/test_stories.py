@@ -72,13 +72,13 @@ def test_the_trace_has_a_sentence_before_each_step_and_the_claim_at_its_end(trac
     story = refused.value.verdict.story
     assert story is not None
     record = read((traces / "refuted.trace").read_text(encoding="utf-8"))
-    assert [record.captions[index] for index in range(len(story.trace))] == [[told] for told in story.sentences]
+    assert [record.captions[index] for index in range(len(story.trace))] == [[text] for text in story.sentences]
     assert record.captions[len(story.trace)] == [story.ending]
     assert record.header.picker == "search"
 
 
 @pytest.mark.parametrize(
-    "told",
+    "text",
     [
         "coordinator is asked Begin(T1) by its client: it sends VoteRequest(T1) to p1 and p2 and sets the timer "
         "VotesOverdue(T1).",
@@ -89,12 +89,12 @@ def test_the_trace_has_a_sentence_before_each_step_and_the_claim_at_its_end(trac
         "coordinator receives Yes(T1) from p1.",
     ],
 )
-def test_a_step_is_a_sentence(told: str) -> None:
+def test_a_step_is_a_sentence(text: str) -> None:
     with pytest.raises(Falsified) as refused:
         explore(cast(participant=AbortsAlone)).always()
     story = refused.value.verdict.story
     assert story is not None
-    assert told in story.sentences
+    assert text in story.sentences
 
 
 def test_an_effect_follows_on_its_cause_and_no_two_threads_of_the_story_mix() -> None:

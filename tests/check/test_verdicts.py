@@ -124,7 +124,7 @@ def test_a_rule_that_raises_is_falsified_with_the_trail_to_that_point() -> None:
         explore(counters(Raises, requests=2)).always(fine)
     verdict = refused.value.verdict
     assert verdict.story is not None
-    assert "rule add raised RuntimeError on Told(" in verdict.finding
+    assert "rule add raised RuntimeError on News(" in verdict.finding
     assert "twice is too often" in verdict.finding
     assert len(verdict.story.trace) == 3
 
@@ -161,9 +161,9 @@ def test_a_lost_disk_can_break_a_promise() -> None:
     assert explore(cast(2), crashes=1).always().proved
     with pytest.raises(Falsified) as refused:
         explore(cast(2), crashes=1, wipes=1).always()
-    told = str(refused.value)
-    assert "bound:    1 crash, 1 disk loss;" in told
-    assert "'s disk is lost with all its records." in told
+    report = str(refused.value)
+    assert "bound:    1 crash, 1 disk loss;" in report
+    assert "'s disk is lost with all its records." in report
 
 
 def test_three_phase_commit_keeps_its_promise_where_timers_fire_late_and_not_where_they_fire_any_time() -> None:
@@ -188,8 +188,8 @@ def test_with_late_timers_no_trail_fires_one_while_a_message_is_on_its_way() -> 
 def test_the_decisions_before_a_crash_are_seen_after_it() -> None:
     @invariant("STABLE", "nobody decides twice")
     def stable(view: View) -> str | None:
-        told = [decision.node for decision in view.decisions]
-        return next((f"{node} decided twice" for node in told if told.count(node) > 1), None)
+        deciders = [decision.node for decision in view.decisions]
+        return next((f"{node} decided twice" for node in deciders if deciders.count(node) > 1), None)
 
     explore(counters(ForgetsOnDisk)).always(stable)
     with pytest.raises(Falsified, match="a decided twice"):

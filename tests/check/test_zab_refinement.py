@@ -53,7 +53,7 @@ def held(all_of_it: Iterable[Held]) -> list[Held]:
 
 
 @pytest.fixture(scope="module")
-def told() -> list[Held]:
+def story_steps() -> list[Held]:
     """What the stories of the course come to."""
     holder = Holder()
     stages = [runs.played(story) for story in runs.stories().values()]
@@ -64,8 +64,8 @@ def test_an_ensemble_that_is_switched_on_is_the_initial_state() -> None:
     assert abstract(runs.ensemble()) == initial(3)
 
 
-def test_every_step_of_every_story_is_explained_by_every_action_and_difference(told: list[Held]) -> None:
-    explanations = [step.explanation or Explanation() for step in told]
+def test_every_step_of_every_story_is_explained_by_every_action_and_difference(story_steps: list[Held]) -> None:
+    explanations = [step.explanation or Explanation() for step in story_steps]
     actions = {action for explanation in explanations for action in explanation.actions}
     differences = {difference.name for difference in DIFFERENCES}
     assert actions - differences == ACTIONS
@@ -94,10 +94,10 @@ def test_so_is_every_schedule_by_which_a_request_is_served() -> None:
 
 
 @pytest.mark.parametrize("difference", DIFFERENCES, ids=lambda difference: difference.name)
-def test_each_listed_difference_is_needed_for_some_step(difference: Difference, told: list[Held]) -> None:
+def test_each_listed_difference_is_needed_for_some_step(difference: Difference, story_steps: list[Held]) -> None:
     """So no difference stands in the list without need, and whatever takes it is one of our steps."""
     others = [other for other in DIFFERENCES if other is not difference]
-    takes_it = (step for step in told if step.explanation and difference.name in step.explanation.differences)
+    takes_it = (step for step in story_steps if step.explanation and difference.name in step.explanation.differences)
     assert any(explain(step.event, others) is None for step in takes_it)
 
 
@@ -109,6 +109,6 @@ def test_a_wrong_answer_takes_a_step_that_the_specification_forbids(mutant: Muta
     assert strays is (mutant.name not in NO_AFFAIR_OF_ZAB_TLA), mutant.wrong
 
 
-def test_the_page_lists_the_actions_of_each_rule(told: list[Held], golden: Callable[[Path, str], None]) -> None:
+def test_the_page_lists_the_actions_of_each_rule(story_steps: list[Held], golden: Callable[[Path, str], None]) -> None:
     """The whole mapping, and the whole list; `make test ARGS=--record` writes the page anew."""
-    golden(PAGE, page(told))
+    golden(PAGE, page(story_steps))

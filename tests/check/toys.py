@@ -33,7 +33,7 @@ class Tick:
 
 
 @message
-class Told:
+class News:
     n: int
 
 
@@ -46,11 +46,11 @@ class Counter(Process):
 
     @upon(Go)
     def spread(self, go: Go, ctx: Context) -> None:
-        ctx.broadcast(self.peers, Told(go.n))
+        ctx.broadcast(self.peers, News(go.n))
 
-    @upon(Told)
-    def add(self, told: Told, ctx: Context) -> None:
-        self.count = min(self.count + told.n, 3)
+    @upon(News)
+    def add(self, news: News, ctx: Context) -> None:
+        self.count = min(self.count + news.n, 3)
 
 
 @dataclass
@@ -68,8 +68,8 @@ class Endless(Counter):
 class Raises(Counter):
     """Fails when it is told something the second time."""
 
-    @upon(Told)
-    def add(self, told: Told, ctx: Context) -> None:
+    @upon(News)
+    def add(self, news: News, ctx: Context) -> None:
         self.count += 1
         if self.count == 2:
             raise RuntimeError("twice is too often")
@@ -105,20 +105,20 @@ class PlainContainers(Counter):
     by: set[Address] = field(default_factory=set)
     of: dict[Address, list[int]] = field(default_factory=dict)
 
-    @upon(Told)
-    def add(self, told: Told, ctx: Context) -> None:
-        self.seen.append(told.n)
+    @upon(News)
+    def add(self, news: News, ctx: Context) -> None:
+        self.seen.append(news.n)
         self.by.add(ctx.sender)
-        self.of.setdefault(ctx.sender, []).append(told.n)
+        self.of.setdefault(ctx.sender, []).append(news.n)
 
 
 @dataclass
 class ForgetsOnDisk(Counter):
     """Decides what it is told, and after a crash decides otherwise."""
 
-    @upon(Told)
-    def add(self, told: Told, ctx: Context) -> None:
-        ctx.decide(told.n)
+    @upon(News)
+    def add(self, news: News, ctx: Context) -> None:
+        ctx.decide(news.n)
 
     @upon(Recovered)
     def recover(self, recovered: Recovered, ctx: Context) -> None:

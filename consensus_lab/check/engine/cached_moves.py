@@ -26,11 +26,11 @@ Adding = tuple[int, Deltas, DecidingMoves]
 
 SAMPLE = 500
 """States with which `Groups` tries out which nodes to look up together."""
-SELDOM = SAMPLE // 6
+MOST_GROUP_VIEWS = SAMPLE // 6
 """Nodes are looked up together if they see at most this many different things in the sample."""
 
 
-class Move(NamedTuple):
+class CachedMove(NamedTuple):
     """One step out of a state."""
 
     choice: Choice
@@ -70,7 +70,7 @@ class NodeMemo(dict[int, Adding]):
 class Memo(NodeMemo):
     """Calls `moves` for each new part. Only this kind knows late timers."""
 
-    def __init__(self, moves: Callable[[int], Iterable[Move]], *, late: bool) -> None:
+    def __init__(self, moves: Callable[[int], Iterable[CachedMove]], *, late: bool) -> None:
         super().__init__()
         self.moves = moves
         self.late = late  # whether timers fire only when nothing else can happen
@@ -83,7 +83,7 @@ class Memo(NodeMemo):
         adding = self[seen] = len(moves), deltas, tuple([(move.delta, move.decided) for move in moves if move.decided])
         return adding
 
-    def _in_time(self, seen: int, moves: list[Move]) -> list[Move]:
+    def _in_time(self, seen: int, moves: list[CachedMove]) -> list[CachedMove]:
         """The moves that need not wait until nothing else can happen."""
         self.firing[seen] = tuple((move.delta, move.decided) for move in moves if isinstance(move.choice, Fire))
         if any(isinstance(move.choice, Deliver | Submit | Sync) for move in moves):
@@ -170,8 +170,8 @@ class PerConnectionMemo(NodeMemo):
         self,
         node: int,
         links: Queues,
-        upon: Callable[[int, Iterable[Packet]], Iterable[Move]],
-        anyhow: Callable[[int], Iterable[Move]],
+        upon: Callable[[int, Iterable[Packet]], Iterable[CachedMove]],
+        anyhow: Callable[[int], Iterable[CachedMove]],
     ) -> None:
         super().__init__()
         self._node = node
@@ -243,7 +243,7 @@ class Groups:
         for node in range(1, len(self._memos)):
             wider = range(group.start, node + 1)
             mask = self._mask(wider)
-            if len({state & mask for state in sample}) > SELDOM:
+            if len({state & mask for state in sample}) > MOST_GROUP_VIEWS:
                 yield group
                 wider = range(node, node + 1)
             group = wider

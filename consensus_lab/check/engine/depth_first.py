@@ -19,7 +19,7 @@ from consensus_lab.sim.chance import Stream
 ORDERS = ("breadth", "depth", "walks")
 LENGTH = 1_000
 """The longest random walk, if the bound does not say."""
-SELDOM = 100
+REPORT_INTERVAL = 100
 """States entered before the search reports its progress again."""
 Tell = Callable[[Progress], None] | None
 
@@ -87,7 +87,7 @@ class PathSearch(Search):
 
     def _spent(self) -> bool:
         self._looks += 1
-        looks = self._looks % SELDOM == 0 or self.budget.out_of_time(self._begun)
+        looks = self._looks % REPORT_INTERVAL == 0 or self.budget.out_of_time(self._begun)
         return looks and super()._spent()
 
 

@@ -116,8 +116,8 @@ class Queues(Bag):
 
     def _hang_up(self, me: Address, peer: Address, seen: int) -> Change:
         """A node crashes: the effect on its links with another one, or with itself."""
-        told = () if peer == me or self._down[peer].read(seen) else (peer,)
-        return Change(self._stored(seen, self._disconnected(me, peer, told)))
+        notified = () if peer == me or self._down[peer].read(seen) else (peer,)
+        return Change(self._stored(seen, self._disconnected(me, peer, notified)))
 
     def recover(self, seen: int, me: Address) -> int:
         return -self._down[me].unit
@@ -129,13 +129,13 @@ class Queues(Bag):
         return _together(seen, (lost,))
 
     def _reset(self, one: Address, other: Address, seen: int) -> Change:
-        return Change(self._stored(seen, self._disconnected(one, other, told=(one, other))))
+        return Change(self._stored(seen, self._disconnected(one, other, notified=(one, other))))
 
-    def _disconnected(self, one: Address, other: Address, told: Iterable[Address]) -> dict[Link, QueueContents]:
-        """Both directions, now empty but for the notices to those of `told` that have a rule for them."""
+    def _disconnected(self, one: Address, other: Address, notified: Iterable[Address]) -> dict[Link, QueueContents]:
+        """Both directions, now empty but for the notices to those of `notified` that have a rule for them."""
         queues: dict[Link, QueueContents] = {(one, other): (), (other, one): ()}
         for me, peer in ((one, other), (other, one)):
-            if me in told and self._listens[me]:
+            if me in notified and self._listens[me]:
                 queues[peer, me] = (self.layout.packet(peer, me, Disconnected(peer)),)
         return queues
 

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 
 import numpy as np
 
-from consensus_lab.check.engine.cached_moves import Move
+from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.check.engine.fingerprints import fingerprint, plus
 from consensus_lab.check.engine.hash_tables import UNKNOWN, Keys, Numbers, Rows
 from consensus_lab.check.engine.numpy_states import NOTHING, Columns, GrowingArray, PartValues
@@ -182,7 +182,7 @@ class MoveEffects:
                 numbers[new] = column.sums(before.take(rows.take(new)), added.take(effects.take(new)))
         return [numbers for numbers, _ in found]
 
-    def move(self, number: int, state: int) -> Move:
+    def move(self, number: int, state: int) -> CachedMove:
         """A move out of this state that has this effect."""
         effect = self._all[number]
         moves = self.space.moves(effect.node, state & self.space.masks[effect.node])

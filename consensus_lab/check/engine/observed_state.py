@@ -113,9 +113,9 @@ class StateMonitor(ClaimMonitor):
             self.asked = every
             self.stale |= every  # `ask` does not note which other questions use the answers
         numbers = self._observed[me].numbers
-        return tuple(map(self._told, look.answers)), tuple([numbers[place] for place in look.reads])
+        return tuple(map(self._answer_number, look.answers)), tuple([numbers[place] for place in look.reads])
 
-    def _told(self, place: int) -> int:
+    def _answer_number(self, place: int) -> int:
         """A number for the answer at this place. For one that gets a new number each time: what it depends on."""
         answer = self._answers[place]
         assert answer is not None

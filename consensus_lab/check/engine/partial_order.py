@@ -74,14 +74,14 @@ class Futures:
         dead = {local: self._ignored.get(local, 0) for local in self._everyone()}
         _spread(dead, {local: _after(local) for local in dead})
         packets = list(self._bits.items())
-        said = [
+        ignored = [
             (local, packet)
             for local, some in dead.items()
             if some and local.process
             for packet, bit in packets
             if some & bit
         ]
-        return not sum([_makes_a_difference(*each) for each in said])  # a list, because each call adds to it
+        return not sum([_makes_a_difference(*each) for each in ignored])  # a list, because each call adds to it
 
     def _everyone(self) -> list[LocalState]:
         return [local for known in self._locals.known.values() for local in known]

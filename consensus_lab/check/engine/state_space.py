@@ -13,7 +13,7 @@ from itertools import combinations, permutations
 from typing import ClassVar, NamedTuple
 
 from consensus_lab.check.engine.bounds import FAULTS, Bound
-from consensus_lab.check.engine.cached_moves import Memo, Move, NodeMemo, PerConnectionMemo, PerMessageMemo
+from consensus_lab.check.engine.cached_moves import CachedMove, Memo, NodeMemo, PerConnectionMemo, PerMessageMemo
 from consensus_lab.check.engine.decision_order import DecisionOrder
 from consensus_lab.check.engine.fifo_links import Queues
 from consensus_lab.check.engine.kept import WHOLE_ORDER, Aspect, Aspects, all_of, orders_in, timeouts_in
@@ -132,23 +132,23 @@ class Space:
         upon = Memo(partial(self._upon, node), late=False)
         return PerMessageMemo(upon, whole, partial(self.network.loose, node), self.network.first)
 
-    def _upon(self, node: int, seen: int) -> Iterator[Move]:
+    def _upon(self, node: int, seen: int) -> Iterator[CachedMove]:
         """The moves of a node that concern the one message from another node that is waiting for it."""
         waiting = [self.network.only(node, seen)]
         yield from self._arrivals(node, seen, waiting)
         yield from self._message_faults(seen, waiting)
 
-    def choices(self, state: int) -> Iterator[Move]:
+    def choices(self, state: int) -> Iterator[CachedMove]:
         """Every move out of a state."""
         for node, mask in enumerate(self.masks):
             yield from self.moves(node, state & mask)
 
-    def moves(self, node: int, seen: int) -> Iterator[Move]:
+    def moves(self, node: int, seen: int) -> Iterator[CachedMove]:
         """Every move of one node, which sees this part of the state."""
         yield from self._arrivals(node, seen, self.network.arriving(node, seen))
         yield from self._others(node, seen)
 
-    def _others(self, node: int, seen: int) -> Iterator[Move]:
+    def _others(self, node: int, seen: int) -> Iterator[CachedMove]:
         """The moves of a node in which no message arrives."""
         me = self.cast.addresses[node]
         local = self.local(me, seen)
@@ -163,7 +163,7 @@ class Space:
         if self.bound.cuts or self.bound.resets:
             yield from self._links(me, seen)
 
-    def _arrivals(self, node: int, seen: int, packets: Iterable[Packet]) -> Iterator[Move]:
+    def _arrivals(self, node: int, seen: int, packets: Iterable[Packet]) -> Iterator[CachedMove]:
         """The delivery of each of these packets, if the node is up."""
         local = self.local(self.cast.addresses[node], seen)
         for packet in packets if local.process is not None else ():
@@ -175,7 +175,7 @@ class Space:
         cut = self.cuts.get(link)
         return bool(cut and cut.read(seen))
 
-    def _taking(self, local: LocalState, packet: Packet, seen: int) -> Move | None:
+    def _taking(self, local: LocalState, packet: Packet, seen: int) -> CachedMove | None:
         """The delivery of a packet; None if there is no rule for it and it stays where it is."""
         outcome = local.receive(packet)
         stays = not outcome.handled and self.bound.skip_ignored
@@ -183,7 +183,7 @@ class Space:
 
     def _step(
         self, choice: Choice, local: LocalState, outcome: Outcome, seen: int, taken: Packet | None = None
-    ) -> Move:
+    ) -> CachedMove:
         """The move in which a node changes its local state, takes a packet or none, and sends others."""
         change = self.network.exchange(seen, taken, outcome.sent)
         delta = self._became(local, outcome) + change.delta
@@ -198,9 +198,9 @@ class Space:
             progress = bool(delta or decided) and not ignored
         elif outcome.local is local and change.again is not None and not decided:
             progress, unless = bool(change.again), change.again
-        return Move(choice, delta, within, progress, unless or (), decided, change.fits, change.connections)
+        return CachedMove(choice, delta, within, progress, unless or (), decided, change.fits, change.connections)
 
-    def after(self, state: int, move: Move) -> int:
+    def after(self, state: int, move: CachedMove) -> int:
         """The state to which a move leads."""
         return state + move.delta + self.order_change(state, move.decided)
 
@@ -208,13 +208,13 @@ class Space:
         """The addition of these decisions to the order of decisions in this state."""
         return self.decision_order.change(state, decided) if self.decision_order else 0
 
-    def _fire(self, move: Move, seen: int) -> Move:
+    def _fire(self, move: CachedMove, seen: int) -> CachedMove:
         """The same move, counted as a timeout if those are counted."""
         if self.timeouts is not None and self.timeouts.read(seen) < self.most_timeouts:
             return move._replace(delta=move.delta + self.timeouts.unit)
         return move if self.bound.timeouts is None else move._replace(within_bound=False)
 
-    def _faults(self, node: int, local: LocalState, seen: int) -> Iterator[Move]:
+    def _faults(self, node: int, local: LocalState, seen: int) -> Iterator[CachedMove]:
         """The faults that can happen to a node and to the packets on their way to it."""
         yield from self._message_faults(seen, self.network.arriving(node, seen))
         if self.bound.crashes:
@@ -228,7 +228,7 @@ class Space:
             for choice, outcome in local.wipes:
                 yield from self._fault("wipes", choice, Change(0), seen, self._became(local, outcome))
 
-    def _message_faults(self, seen: int, packets: Iterable[Packet]) -> Iterator[Move]:
+    def _message_faults(self, seen: int, packets: Iterable[Packet]) -> Iterator[CachedMove]:
         """The faults that can happen to these packets."""
         for packet in packets if self.bound.losses or self.bound.duplicates else ():
             if packet.is_request:
@@ -238,11 +238,11 @@ class Space:
             if self.bound.duplicates:
                 yield from self._fault("duplicates", Duplicate(*content), self.network.repeat(seen, packet), seen)
 
-    def _links(self, me: Address, seen: int) -> Iterator[Move]:
+    def _links(self, me: Address, seen: int) -> Iterator[CachedMove]:
         """The faults that can happen to the links to a node, and their repair."""
         for (sender, to), field in self.cuts.items():
             if to == me and field.read(seen):
-                yield Move(Heal(sender, to), -field.unit, is_progress=False)
+                yield CachedMove(Heal(sender, to), -field.unit, is_progress=False)
             elif to == me:
                 yield from self._fault("cuts", Cut(sender, to), Change(field.unit), seen)
         for one, other in combinations(sorted(self.cast.addresses), 2):
@@ -250,14 +250,16 @@ class Space:
             if change is not None:
                 yield from self._fault("resets", Reset(one, other), change, seen)
 
-    def _fault(self, name: str, choice: Choice, change: Change, seen: int, besides: int = 0) -> Iterator[Move]:
+    def _fault(self, name: str, choice: Choice, change: Change, seen: int, besides: int = 0) -> Iterator[CachedMove]:
         """A fault, if the bound allows one more of its kind. `besides`: its addition to a local state."""
         field = self.used[name]
         if field is not None and field.read(seen) < getattr(self.bound, name):
             is_counted = name in ("crashes", "wipes")  # with the steps of the node
             if self.locals.coverage is not None and not is_counted:
                 self.locals.coverage.verbs[choice.verb] += 1
-            yield Move(choice, change.delta + besides + field.unit, is_progress=False, connections=change.connections)
+            yield CachedMove(
+                choice, change.delta + besides + field.unit, is_progress=False, connections=change.connections
+            )
 
     def _became(self, before: LocalState, outcome: Outcome) -> int:
         at = self.at[before.me]

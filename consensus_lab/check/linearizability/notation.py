@@ -59,7 +59,7 @@ def write(file: HistoryFile) -> str:
     widths = [max((len(row[column]) for row in rows), default=0) for column in (0, 1)]
     header = [f"model: {file.model}"] if file.model else []
     header += [f"initial: {render(state)}" for state in file.initial]
-    lines = (f"{client:<{widths[0]}}  {interval:<{widths[1]}}  {told}" for client, interval, told in rows)
+    lines = (f"{client:<{widths[0]}}  {interval:<{widths[1]}}  {operation}" for client, interval, operation in rows)
     return "\n".join([FORMAT, *header, "", *lines]) + "\n"
 
 
@@ -85,9 +85,9 @@ def read(text: str) -> HistoryFile:
     if version is not None and version > VERSION:
         raise BadText(newer("history", version, VERSION))
     numbered = [(number, plain(line)) for number, line in enumerate(text.splitlines(), 1)]
-    told = [(number, line) for number, line in numbered if line][version is not None :]
-    header = {key: value for _, line in told for key, value in [key_of(line) or ("", "")] if key in KEYS}
-    operations = [(number, line) for number, line in told if (key_of(line) or ("",))[0] not in KEYS]
+    content = [(number, line) for number, line in numbered if line][version is not None :]
+    header = {key: value for _, line in content for key, value in [key_of(line) or ("", "")] if key in KEYS}
+    operations = [(number, line) for number, line in content if (key_of(line) or ("",))[0] not in KEYS]
     initial = (_value(header["initial"], 1),) if "initial" in header else ()
     return HistoryFile(tuple(_operations(operations)), header.get("model", ""), initial)
 

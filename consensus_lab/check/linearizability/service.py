@@ -84,12 +84,12 @@ class ModelService(Service):
             if type(request) is Call:
                 unanswered[to][request.operation] += 1
         open_ones: dict[Address, Any] = {}
-        for node, said in view.decisions:
-            if type(said) is Called:
-                open_ones[node] = said.operation
-            elif type(said) is Answered:
+        for node, event in view.decisions:
+            if type(event) is Called:
+                open_ones[node] = event.operation
+            elif type(event) is Answered:
                 open_ones.pop(node, None)
-                unanswered[node][said.operation] -= 1
+                unanswered[node][event.operation] -= 1
         waited = ((me, open_ones.get(me) or next(iter(+unanswered[me]), None)) for me in self.clients)
         return tuple(Waiting(me, Call(operation)) for me, operation in waited if operation is not None)
 
@@ -112,12 +112,14 @@ def as_operation(client: Address, operation: Any, moment: int) -> Operation:
 def history_in(announced: Iterable[Decision]) -> History:
     """The operations in the decisions of clients, which must be in the order of time. Each has its own moment."""
     found: dict[tuple[Address, int], Operation] = {}
-    for moment, (client, said) in enumerate(announced):
-        if type(said) is Called:
-            found[client, said.number] = as_operation(client, said.operation, moment)
-        elif type(said) is Answered:
-            call = found[client, said.number]
-            found[client, said.number] = Operation(client, call.verb, call.arguments, call.called, moment, said.result)
+    for moment, (client, event) in enumerate(announced):
+        if type(event) is Called:
+            found[client, event.number] = as_operation(client, event.operation, moment)
+        elif type(event) is Answered:
+            call = found[client, event.number]
+            found[client, event.number] = Operation(
+                client, call.verb, call.arguments, call.called, moment, event.result
+            )
     return tuple(found.values())
 
 
@@ -130,7 +132,7 @@ def _commute(one: Decision, other: Decision) -> bool:
 def _until_last_answer(view: View) -> tuple[Decision, ...]:
     """What the clients have announced. A later call changes nothing, because it may never take effect."""
     clients = view.cast.clients
-    announced = [said for said in view.chronicle_up_to(_commute) if said.node in clients]
+    announced = [decision for decision in view.chronicle_up_to(_commute) if decision.node in clients]
     while announced and type(announced[-1].value) is not Answered:
         announced.pop()
     return tuple(announced)

@@ -1,6 +1,6 @@
 """Searches for a run that never reaches a goal: one that gets stuck, or one that repeats a cycle for ever.
 
-Only states matter in which the goal is not reached yet. `graph` keeps them, and `fair_cycles` finds the cycles.
+The search keeps only states that have not reached the goal. `graph` stores them, and `fair_cycles` finds the cycles.
 """
 
 from __future__ import annotations

@@ -126,8 +126,8 @@ class LoopStory(Story):
         """A sentence for each step, and where the cycle begins and repeats."""
         captions = super().captions()
         again = f"This is the state of {self.around} steps ago{self.higher}. The cycle repeats."
-        for number, told in ((0, "The cycle begins here."), (1, again)):
-            captions.setdefault(self.before + number * self.around, []).insert(0, told)
+        for number, caption in ((0, "The cycle begins here."), (1, again)):
+            captions.setdefault(self.before + number * self.around, []).insert(0, caption)
         captions[len(self.trace)] = [again, *captions[len(self.trace)]]
         return captions
 
@@ -137,7 +137,7 @@ class LoopStory(Story):
         return f"After {steps} a cycle of {self.around} begins, which repeats for ever{self.higher}:"
 
     def __str__(self) -> str:
-        lines = [f"{number:>4}. {told}" for number, told in enumerate(self.sentences, 1)]
+        lines = [f"{number:>4}. {text}" for number, text in enumerate(self.sentences, 1)]
         end = self.before + self.around
         return "\n".join([*lines[: self.before], "      repeated for ever:", *lines[self.before : end]])
 

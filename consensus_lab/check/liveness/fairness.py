@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import Literal, get_args
 
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.cached_moves import Move
+from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync
 
 Fairness = Literal["none", "message", "node", "both"]
@@ -32,7 +32,7 @@ def happens_by_itself(choice: Choice) -> bool:
     return isinstance(choice, Deliver | Submit | Sync | Fire)
 
 
-def possible(moves: Iterable[Move], bound: Bound) -> list[Move]:
+def possible(moves: Iterable[CachedMove], bound: Bound) -> list[CachedMove]:
     """Of all moves out of a state, those that the bound and late timers allow next."""
     allowed = [move for move in moves if move.allowed]
     if bound.timers == "any" or all(_waits(move.choice) for move in allowed):
@@ -45,12 +45,12 @@ def _waits(choice: Choice) -> bool:
     return isinstance(choice, Fire) or not happens_by_itself(choice)
 
 
-def obligations(moves: Iterable[Move], fairness: Fairness) -> set[Obligation]:
+def obligations(moves: Iterable[CachedMove], fairness: Fairness) -> set[Obligation]:
     """The obligations that these moves can meet."""
     return {obligation for move in moves for obligation in fulfilled_by(move, fairness)}
 
 
-def fulfilled_by(move: Move, fairness: Fairness) -> Iterator[Obligation]:
+def fulfilled_by(move: CachedMove, fairness: Fairness) -> Iterator[Obligation]:
     """The obligations that this move meets."""
     if happens_by_itself(move.choice):
         if fairness in ("message", "both"):
@@ -59,7 +59,7 @@ def fulfilled_by(move: Move, fairness: Fairness) -> Iterator[Obligation]:
             yield f"{move.choice.actor} acts"
 
 
-def strong_obligations(moves: Iterable[Move], fairness: Fairness, bound: Bound) -> set[Obligation]:
+def strong_obligations(moves: Iterable[CachedMove], fairness: Fairness, bound: Bound) -> set[Obligation]:
     """The obligations that must be met although they can be met only now and then: that late timers fire."""
     late = [move for move in moves if isinstance(move.choice, Fire)] if bound.timers == "late" else []
     return obligations(late, fairness) if fairness in ("message", "both") else set()

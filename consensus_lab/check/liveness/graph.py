@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from consensus_lab.check.engine.cached_moves import Move
+from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.liveness.components import tarjan
 from consensus_lab.check.liveness.fairness import possible
@@ -33,7 +33,7 @@ class Edge(NamedTuple):
     """A step of the graph: the numbers of its two states, and the move."""
 
     before: int
-    move: Move
+    move: CachedMove
     to: int
 
 
@@ -51,7 +51,7 @@ class Graph:
         self._number: dict[int, int] = {}
         self._parent: list[int] = []
         self._depth: list[int] = []
-        self._moves: dict[tuple[int, int], tuple[Move, ...]] = {}
+        self._moves: dict[tuple[int, int], tuple[CachedMove, ...]] = {}
         self._find(space.initial, 0)
 
     # -- exploring ----------------------------------------------------------------------------------------------------
@@ -94,9 +94,9 @@ class Graph:
                 self._depth.append(self._depth[parent] + 1 if self._depth else 1)
         return known
 
-    def moves(self, state: int) -> list[Move]:
+    def moves(self, state: int) -> list[CachedMove]:
         """The moves that may come next in this state."""
-        found: list[Move] = []
+        found: list[CachedMove] = []
         for node, mask in enumerate(self.space.masks):
             key = (node, state & mask)
             if key not in self._moves:

@@ -43,12 +43,12 @@ def of_etcd(lines: Iterable[str]) -> History:
     return paired(event for line in lines if (found := ETCD.match(line)) for event in [etcd_event(*found.groups())])
 
 
-def etcd_event(client: str, kind: str, verb: str, told: str) -> tuple[str, str, str, tuple[Any, ...], Any]:
-    values = tuple(map(int, re.findall(r"\d+", told)))
-    if told == ":timed-out" and verb != "read":
+def etcd_event(client: str, kind: str, verb: str, text: str) -> tuple[str, str, str, tuple[Any, ...], Any]:
+    values = tuple(map(int, re.findall(r"\d+", text)))
+    if text == ":timed-out" and verb != "read":
         return client, "never", verb, (), UNKNOWN
     answers = {"read": values[0] if values else None, "write": None, "cas": kind == "ok"}
-    return client, kind, verb, () if verb == "read" else values, UNKNOWN if told == ":timed-out" else answers[verb]
+    return client, kind, verb, () if verb == "read" else values, UNKNOWN if text == ":timed-out" else answers[verb]
 
 
 def of_key_value(lines: Iterable[str]) -> History:

@@ -10,7 +10,7 @@ from itertools import combinations
 from typing import Any
 
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.cached_moves import Move
+from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.kernel import Address, Cast, Context, Rule, Start, View, invariant, message, upon
 from consensus_lab.sim import Fire
@@ -102,13 +102,13 @@ class PaxosSpace(Space):
 
     one_by_one = False
 
-    def moves(self, node: int, seen: int) -> Iterator[Move]:
+    def moves(self, node: int, seen: int) -> Iterator[CachedMove]:
         yield from super().moves(node, seen)
         if self.cast.addresses[node] == LEADER:
-            told = {(p.sender, p.message.ballot): p.message for p in self.network.arriving(node, seen)}
+            arrived = {(p.sender, p.message.ballot): p.message for p in self.network.arriving(node, seen)}
             for ask in self.asks():
-                for _ in range(witnesses(told, ask) if self.is_free(ask.ballot, seen) else 0):
-                    yield Move(Fire(LEADER, ask), self.network.exchange(seen, None, self.packets(ask)).delta)
+                for _ in range(witnesses(arrived, ask) if self.is_free(ask.ballot, seen) else 0):
+                    yield CachedMove(Fire(LEADER, ask), self.network.exchange(seen, None, self.packets(ask)).delta)
 
     def asks(self) -> list[Phase2a]:
         return [Phase2a(ballot, value) for ballot, value in self.cast.parameters["proposals"]]
@@ -122,11 +122,11 @@ class PaxosSpace(Space):
         return not any(self.network.place(packet).read(seen) for packet in asked)
 
 
-def witnesses(told: dict[tuple[Address, int], Phase1b], ask: Phase2a) -> int:
+def witnesses(arrived: dict[tuple[Address, int], Phase1b], ask: Phase2a) -> int:
     """In how many ways the promises show this value to be safe."""
     count = 0
     for quorum in QUORUMS:
-        promises = [told[acceptor, ask.ballot] for acceptor in quorum if (acceptor, ask.ballot) in told]
+        promises = [arrived[acceptor, ask.ballot] for acceptor in quorum if (acceptor, ask.ballot) in arrived]
         if len(promises) == len(quorum):
             votes = [promise for promise in promises if promise.voted >= 0]
             highest = max((vote.voted for vote in votes), default=-1)

@@ -49,7 +49,7 @@ class Difference:
         return after
 
 
-class Move(NamedTuple):
+class SpecMove(NamedTuple):
     """One step of the specification, or of a difference: what it is called there, where it leads, and what it takes."""
 
     name: str
@@ -63,7 +63,7 @@ class Explanation(NamedTuple):
     actions: tuple[str, ...] = ()
     differences: frozenset[str] = frozenset()
 
-    def then(self, move: Move) -> Explanation:
+    def then(self, move: SpecMove) -> Explanation:
         return Explanation((*self.actions, move.name), self.differences | move.differences)
 
 
@@ -73,7 +73,7 @@ LEADERS = {"CEPOCH", "ACKEPOCH", "ACKLD", "ACK"}
 """What a leader processes; the rest is for followers."""
 
 
-def spec_moves(state: State, x: int, event: Event) -> Iterator[Move]:
+def spec_moves(state: State, x: int, event: Event) -> Iterator[SpecMove]:
     """Every action of Zab.tla in which server x acts, by its name there."""
     if len(event.actors) > 1:
         yield from failures(state, x, event)
@@ -90,7 +90,7 @@ def spec_moves(state: State, x: int, event: Event) -> Iterator[Move]:
             yield from named(f"{who}Process{kind}", zab_spec.receive(state, x, j, UNBOUNDED))
 
 
-def failures(state: State, x: int, event: Event) -> Iterator[Move]:
+def failures(state: State, x: int, event: Event) -> Iterator[SpecMove]:
     """Those that strike from outside."""
     if event.crashed == x:
         yield from named("Restart", zab_spec_failures.restart(state, x, UNBOUNDED))
@@ -99,9 +99,9 @@ def failures(state: State, x: int, event: Event) -> Iterator[Move]:
             yield from named("Timeout", zab_spec_failures.timeout(state, x, j, UNBOUNDED))
 
 
-def named(name: str, states: Iterable[State]) -> Iterator[Move]:
+def named(name: str, states: Iterable[State]) -> Iterator[SpecMove]:
     """None of those in which the specification raises an alarm."""
-    yield from (Move(name, state) for state in states if not state.violated)
+    yield from (SpecMove(name, state) for state in states if not state.violated)
 
 
 def next_value(state: State, x: int, goal: State) -> int:
@@ -134,7 +134,7 @@ def explain(event: Event, differences: Sequence[Difference]) -> Explanation | No
     return None
 
 
-def all_moves(state: State, event: Event, differences: Sequence[Difference]) -> Iterator[Move]:
+def all_moves(state: State, event: Event, differences: Sequence[Difference]) -> Iterator[SpecMove]:
     """First the specification's."""
     for x in event.actors:
         for move in spec_moves(state, x, event):
@@ -142,16 +142,16 @@ def all_moves(state: State, event: Event, differences: Sequence[Difference]) -> 
     for x in event.actors:
         for difference in differences:
             for after in difference.moves(state, x, event):
-                move = Move(difference.name, after, frozenset({difference.name}))
+                move = SpecMove(difference.name, after, frozenset({difference.name}))
                 yield altered(move, state, x, differences)
 
 
-def altered(move: Move, before: State, x: int, differences: Sequence[Difference]) -> Move:
+def altered(move: SpecMove, before: State, x: int, differences: Sequence[Difference]) -> SpecMove:
     """As it is with us."""
     for difference in differences:
         after = difference.alter(move.name, before, move.after, x)
         if after != move.after:
-            move = Move(move.name, after, move.differences | {difference.name})
+            move = SpecMove(move.name, after, move.differences | {difference.name})
     return move
 
 

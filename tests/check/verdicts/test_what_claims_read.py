@@ -194,10 +194,10 @@ def test_with_too_many_orders_to_try_a_search_keeps_the_order(monkeypatch: pytes
 
 
 def test_a_verdict_says_that_it_has_counted_a_repeated_decision_once() -> None:
-    said = "a decision that a node repeats counts once"
-    assert said in explore(ringers(lambda view: len(set(nodes(view.decisions))) < 3)).always().bounded_by
-    assert said in explore(ringers()).eventually(lambda view: len(set(nodes(view.decisions))) == 2).bounded_by
-    assert said not in explore(ringers(TRUE["repetitions"])).always().bounded_by
+    remark = "a decision that a node repeats counts once"
+    assert remark in explore(ringers(lambda view: len(set(nodes(view.decisions))) < 3)).always().bounded_by
+    assert remark in explore(ringers()).eventually(lambda view: len(set(nodes(view.decisions))) == 2).bounded_by
+    assert remark not in explore(ringers(TRUE["repetitions"])).always().bounded_by
 
 
 def test_a_search_keeps_no_more_for_a_claim_that_reads_no_more() -> None:

@@ -85,15 +85,15 @@ class ResignsAlone(Difference):
     def moves(self, state: State, x: int, event: Event) -> Iterator[State]:
         if state.servers[x].state == LEADING:
             alone = shut_down(state, x).change(x, learners=frozenset())
-            yield from said_or_not(alone, x, state.servers[x].learners)
+            yield from notified_or_not(alone, x, state.servers[x].learners)
 
 
 def let_go(state: State, leader: int, learner: int) -> Iterator[State]:
     """The leader's part of a lost connection."""
-    yield from said_or_not(remove_learner(state, leader, learner), leader, {learner})
+    yield from notified_or_not(remove_learner(state, leader, learner), leader, {learner})
 
 
-def said_or_not(state: State, leader: int, learners: Iterable[int]) -> Iterator[State]:
+def notified_or_not(state: State, leader: int, learners: Iterable[int]) -> Iterator[State]:
     """Closing does not wait for the disk, and a NEWEPOCH that does wait for it is then never sent."""
     yield silenced(state)
     for j in learners:

@@ -1,4 +1,4 @@
-"""A history is the order of decisions, up to what commutes: one sequence stands for all that cannot be told apart."""
+"""The order of decisions is kept up to what commutes: one sequence stands for all that are equivalent to it."""
 
 from itertools import permutations
 
@@ -18,14 +18,14 @@ def is_even(one: Decision, other: Decision) -> bool:
     return one.value % 2 == other.value % 2
 
 
-def number(history: DecisionOrder, sequence: list[Decision]) -> int:
-    return FIELD.read(sum_of(history, sequence))
+def number(order: DecisionOrder, sequence: list[Decision]) -> int:
+    return FIELD.read(sum_of(order, sequence))
 
 
-def sum_of(history: DecisionOrder, sequence: list[Decision]) -> int:
+def sum_of(order: DecisionOrder, sequence: list[Decision]) -> int:
     state = 0
     for decision in sequence:
-        state += history.change(state, history.numbers_of([decision]))
+        state += order.change(state, order.numbers_of([decision]))
     return state
 
 
@@ -45,25 +45,25 @@ def equivalents(sequence: list[Decision], commute: Commute) -> set[tuple[Decisio
 
 @given(decisions)
 def test_equivalent_sequences_have_the_same_number(sequence: list[Decision]) -> None:
-    history = DecisionOrder(is_even, FIELD)
+    order = DecisionOrder(is_even, FIELD)
     same = equivalents(sequence, is_even)
     for other in list(permutations(sequence))[:60]:
-        assert (number(history, list(other)) == number(history, sequence)) == (other in same)
+        assert (number(order, list(other)) == number(order, sequence)) == (other in same)
 
 
 @given(decisions)
-def test_if_nothing_commutes_the_history_keeps_its_order(sequence: list[Decision]) -> None:
-    history = DecisionOrder(lambda one, other: False, FIELD)
-    assert history.decisions(sum_of(history, sequence)) == sequence
+def test_if_nothing_commutes_the_order_is_kept(sequence: list[Decision]) -> None:
+    order = DecisionOrder(lambda one, other: False, FIELD)
+    assert order.decisions(sum_of(order, sequence)) == sequence
 
 
 @given(decisions)
 def test_the_visible_order_is_a_possible_one(sequence: list[Decision]) -> None:
-    history = DecisionOrder(is_even, FIELD)
-    assert tuple(history.decisions(sum_of(history, sequence))) in equivalents(sequence, is_even)
+    order = DecisionOrder(is_even, FIELD)
+    assert tuple(order.decisions(sum_of(order, sequence))) in equivalents(sequence, is_even)
 
 
 @given(decisions)
 def test_decisions_can_be_added_together_or_one_by_one(sequence: list[Decision]) -> None:
-    history = DecisionOrder(is_even, FIELD)
-    assert history.change(0, history.numbers_of(sequence)) == sum_of(history, sequence)
+    order = DecisionOrder(is_even, FIELD)
+    assert order.change(0, order.numbers_of(sequence)) == sum_of(order, sequence)

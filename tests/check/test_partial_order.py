@@ -1,4 +1,4 @@
-"""Where dead letters arrive at once, claims see all that they see in the full search, of fewer states."""
+"""The partial-order reduction searches fewer states, and claims still see all that they see in the full search."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Depth first the same states are found as level by level; walks find some of them, and prove nothing."""
+"""A depth-first search finds the same states as a breadth-first one. Random walks find some, and prove nothing."""
 
 from collections.abc import Sequence
 from typing import Any
