@@ -26,13 +26,13 @@ from consensus_lab.zookeeper.simulation.board.words import error_of, quoted, rea
 from consensus_lab.zookeeper.simulation.cast import SERVER
 
 LAST_LINES, EARLIER_CAUSES, MOST_NODES, MOST_NAMES = 12, 6, 6, 4
-TOLD_ON_ARRIVAL = (m.Event, m.Written, m.AddWatch, m.SetWatches, m.Auth, m.SetAcl, m.GetAcl, m.Sync, m.CloseSession)
+SHOWN_ON_ARRIVAL = (m.Event, m.Written, m.AddWatch, m.SetWatches, m.Auth, m.SetAcl, m.GetAcl, m.Sync, m.CloseSession)
 
 
-class Line(NamedTuple):
+class RunLine(NamedTuple):
     step: int  # from 1, as in the trace
     text: str
-    is_cause: bool  # a fault or a call: it is told even if it was long before the end
+    is_cause: bool  # a fault or a call: it is shown even if it was long before the end
     seconds: float
 
 
@@ -60,7 +60,7 @@ def _pause(seconds: float) -> Iterator[str]:
         yield "      " + tr("({seconds} s pass)", seconds=round(seconds))
 
 
-def _without_repetitions(lines: list[Line]) -> list[Line]:
+def _without_repetitions(lines: list[RunLine]) -> list[RunLine]:
     """A recipe that polls sends the same request hundreds of times."""
     runs = (list(same) for _, same in groupby(lines, key=lambda line: line.text))
     return [
@@ -69,7 +69,7 @@ def _without_repetitions(lines: list[Line]) -> list[Line]:
     ]
 
 
-def _lines(start: World, steps: Sequence[WorldStep], grader: str) -> Iterator[Line]:
+def _lines(start: World, steps: Sequence[WorldStep], grader: str) -> Iterator[RunLine]:
     before = start
     for number, step in enumerate(steps, 1):
         choice = step.choice
@@ -81,7 +81,7 @@ def _lines(start: World, steps: Sequence[WorldStep], grader: str) -> Iterator[Li
             clauses = [*_of_arrival(before, step, grader)]
         is_cause = bool(clauses) and not isinstance(choice, Deliver)
         if clauses := [*clauses, *_for_the_client(before, step)]:
-            yield Line(number, tr("; ").join(clauses), is_cause, now(step.world))
+            yield RunLine(number, tr("; ").join(clauses), is_cause, now(step.world))
         before = step.world
 
 
@@ -104,14 +104,14 @@ def _of_arrival(before: World, step: WorldStep, grader: str) -> Iterator[str]:
     choice = step.choice
     if not isinstance(choice, Deliver):
         if not isinstance(choice, Fire | Sync):  # a fault, or its end
-            said = of_faults([choice]).rstrip(".。")
-            yield "✗ " * choice.fault + said[0].lower() + said[1:]
+            clause = of_faults([choice]).rstrip(".。")
+            yield "✗ " * choice.fault + clause[0].lower() + clause[1:]
         return
     word: Any = choice.message
     if isinstance(word, READS + WRITES):
         who = tr("the grader ({client})", client=grader) if choice.sender == grader else choice.sender
         yield request_in(before, step, who)
-    elif isinstance(word, (*TOLD_ON_ARRIVAL, m.Write)):
+    elif isinstance(word, (*SHOWN_ON_ARRIVAL, m.Write)):
         yield word.arrival(choice.sender, choice.to)
         yield from changes(before, step.world).values()
 
@@ -121,9 +121,9 @@ def _for_the_client(before: World, step: WorldStep) -> Iterator[str]:
     client = step.choice.actor
     if client in (None, SERVER):
         return
-    is_told = isinstance(getattr(step.choice, "message", None), Disconnected)  # by the line of the fault
+    is_reported = isinstance(getattr(step.choice, "message", None), Disconnected)  # by the line of the fault
     event = Event(None, Names(()), Names(()), (), before, step.world)
-    yield from of_clients(event, set(), ("finished", "failed", *["lost"] * is_told))
+    yield from of_clients(event, set(), ("finished", "failed", *["lost"] * is_reported))
     for effect in step.asked:
         if isinstance(effect, Decide) and isinstance(effect.value, m.Ended):
             yield f"{client} {effect.value.announcement()}"
@@ -131,23 +131,23 @@ def _for_the_client(before: World, step: WorldStep) -> Iterator[str]:
 
 def _the_end(end: World) -> Iterator[str]:
     """The nodes, and what could wake each client that waits. Empty nodes with children go without saying."""
-    server, said = server_of(end), []
+    server, facts = server_of(end), []
     parents = {node.path.rpartition("/")[0] for node in server.nodes}
     nodes = [node for node in server.nodes if node.data or node.path not in parents]
     for node in nodes[:MOST_NODES]:
         owner = server.sessions[node.owner - 1][0] if node.owner else ""
         kind = tr("{path} is an ephemeral node of {client}", path=node.path, client=owner) if node.owner else ""
         kind = kind or tr("{path} is a persistent node", path=node.path)
-        said.append(tr("{node}, and holds {data}", node=kind, data=quoted(node.data)) if node.data else kind)
+        facts.append(tr("{node}, and holds {data}", node=kind, data=quoted(node.data)) if node.data else kind)
     if len(nodes) > MOST_NODES:
-        said.append(tr("there are {count} more nodes", count=len(nodes) - MOST_NODES))
+        facts.append(tr("there are {count} more nodes", count=len(nodes) - MOST_NODES))
     for name in client_names(end):
         view = getattr(end.processes.get(name), "view", None)
         if view and view.lines and not (view.ended or view.pending or view.outgoing or view.holds):
-            said.append(tr("{watches}, and still waits", watches=watches_of(name, end)))
-    if said:
+            facts.append(tr("{watches}, and still waits", watches=watches_of(name, end)))
+    if facts:
         yield tr("At the end:")
-        yield from (f"    {line}" for line in said)
+        yield from (f"    {line}" for line in facts)
 
 
 # -- sentences that the project of the workers uses, too -------------------------------------------------------------
@@ -234,8 +234,8 @@ def watches_of(client: str, world: World) -> str:
     """What could still wake a client."""
     server = server_of(world)
     paths = sorted({path for path, by in (*server.data_watches, *server.child_watches) if by == client})
-    said = "{client} has a watch on {paths}" if paths else "{client} has no watch"
-    return tr(said, client=client, paths=_listed(paths))
+    template = "{client} has a watch on {paths}" if paths else "{client} has no watch"
+    return tr(template, client=client, paths=_listed(paths))
 
 
 def _listed(names: Sequence[str]) -> str:

@@ -17,7 +17,7 @@ from consensus_lab.mutants.multi_paxos.stories import (
 )
 from consensus_lab.protocols import multi_paxos, three_phase_commit, two_phase_commit, zab
 
-BOTH_SAID_YES = """
+BOTH_VOTED_YES = """
     submit coordinator Begin
     cut p2 -> coordinator
     run until p1.state = READY
@@ -34,8 +34,8 @@ def _doubtful(name: str, beginning: str, variant: str = "cooperative", then: str
 
 
 TWO_PHASE_COMMIT = wording.TWO_PHASE_COMMIT.of(
-    _doubtful("the coordinator stays down", BOTH_SAID_YES, variant="presumed-nothing"),
-    _doubtful("it is back", BOTH_SAID_YES, variant="presumed-nothing", then="recover coordinator"),
+    _doubtful("the coordinator stays down", BOTH_VOTED_YES, variant="presumed-nothing"),
+    _doubtful("it is back", BOTH_VOTED_YES, variant="presumed-nothing", then="recover coordinator"),
     _doubtful(
         "it is back with a record",
         """
@@ -65,7 +65,7 @@ TWO_PHASE_COMMIT = wording.TWO_PHASE_COMMIT.of(
         crash coordinator
         """,
     ),
-    _doubtful("a peer does not know either", BOTH_SAID_YES),
+    _doubtful("a peer does not know either", BOTH_VOTED_YES),
 )
 
 ALL_SAY_YES = """

@@ -204,15 +204,15 @@ def believes_the_leader_itself(trial: Trial) -> None:
         needed = len(both.votes) // 2 + 1
         votes = {other: heard for other in senders[:needed] if other != leader}
         for other in [other for other in senders if other not in votes]:
-            votes |= _what_it_said(trial, both, other, vote)
+            votes |= _notification_from(trial, both, other, vote)
         sender = pick(
-            trial, [other for other, said in votes.items() if said.vote == vote and said.state is not LOOKING] or [""]
+            trial, [other for other, note in votes.items() if note.vote == vote and note.state is not LOOKING] or [""]
         )
         if not sender or not node.process.quorum.reached(node.process.supporters(votes[sender], votes)):
             continue
         heard = votes[sender]
-        said = votes.get(leader)
-        due = heard.election_epoch == both.round if leader == node.me else bool(said and said.state is State.LEADING)
+        note = votes.get(leader)
+        due = heard.election_epoch == both.round if leader == node.me else bool(note and note.state is State.LEADING)
         # A long list is cut, so the entries that decide stand first: the leader's own, and any other that says LEADING.
         shown = dict(sorted(votes.items(), key=lambda entry: (entry[0] != leader, entry[1].state is not State.LEADING)))
         trial.given("at {node} in round {round}, with {votes}", node=node.me, round=both.round, votes=Short(shown))
@@ -228,15 +228,15 @@ def believes_the_leader_itself(trial: Trial) -> None:
                     "It must believe in {node} exactly if that has said LEADING. Others may not know of a crash.",
                     node=leader,
                 )
-                why = why if said else f"{tr('{node} has said nothing.', node=leader)} {why}"
+                why = why if note else f"{tr('{node} has said nothing.', node=leader)} {why}"
             trial.fail("it returned {answer}. {why}", answer=answer, why=why)
 
 
-def _what_it_said(trial: Trial, both: _Election, server: Address, vote: Vote) -> dict[Address, Notification]:
+def _notification_from(trial: Trial, both: _Election, server: Address, vote: Vote) -> dict[Address, Notification]:
     """Nothing, or that this server leads, follows or looks."""
     own, other = both.votes[int(server[1:]) - 1], both.votes[int(server[1:]) - 2]
-    said = pick(trial, ((State.LEADING, own), (State.LEADING, own), (State.FOLLOWING, other), (LOOKING, vote), None))
-    return {server: Notification(*said, both.some_round(trial))} if said else {}
+    fields = pick(trial, ((State.LEADING, own), (State.LEADING, own), (State.FOLLOWING, other), (LOOKING, vote), None))
+    return {server: Notification(*fields, both.some_round(trial))} if fields else {}
 
 
 def joins_a_confirmed_leader(trial: Trial) -> None:

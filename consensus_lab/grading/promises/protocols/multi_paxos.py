@@ -77,19 +77,19 @@ def proposes_the_highest_votes(trial: Trial) -> None:
     own = [vote for row in proposals if (vote := pick(trial, (None, None, *row)))]
     for vote in sorted(own, key=lambda vote: vote.ballot):
         node.hears(vote.ballot.proposer, vote)
-    ballot, told, applied = stands(node), own, node.process.applied
+    ballot, reported, applied = stands(node), own, node.process.applied
     for server in shuffled(trial, _servers(node))[: size // 2]:
         votes = tuple(vote for row in proposals if (vote := pick(trial, (None, *row))))
         node.hears(server, Promise(ballot, votes, None))
-        told += votes
-    proposes_for_each_slot(trial, node, told, applied)
+        reported += votes
+    proposes_for_each_slot(trial, node, reported, applied)
 
 
-def proposes_for_each_slot(trial: Trial, node: Alone, told: list[Accept], applied: int) -> None:
+def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[Accept], applied: int) -> None:
     """In its last step a new leader has proposed what these votes demand, for all slots after `applied`."""
     proposed = {accept.slot: accept.command for accept in node.turn.sent(Accept)}
-    for slot in range(applied + 1, max((vote.slot for vote in told), default=0) + 1):
-        highest = max((vote for vote in told if vote.slot == slot), key=lambda vote: vote.ballot, default=None)
+    for slot in range(applied + 1, max((vote.slot for vote in reported), default=0) + 1):
+        highest = max((vote for vote in reported if vote.slot == slot), key=lambda vote: vote.ballot, default=None)
         trial.require(
             proposed.get(slot) == (highest.command if highest else NOOP),
             "it chose {command} for slot {slot}, where the highest vote is {vote}. That vote may be chosen already, so "
@@ -328,14 +328,14 @@ class _Reads:
             self.confirmed[sender] = max(self.confirmed.get(sender, 0), message.round)
         turn = node.hears(sender, message)
         node.must(not (is_read and turn.written), tr("A read needs no slot and no disk."))
-        for to, said, *_ in turn.left:
-            if isinstance(said, Confirm):
-                self.round = max(self.round, said.round)
-                self.coming.append((to, Confirmed(said.ballot, said.round)))
-            elif isinstance(said, Accept | Accepted):
-                self.coming.append((to, Accepted(said.ballot, said.slot)))
-            elif isinstance(said, Reply) and said.client != "c3":
-                self._judge(to, said)
+        for to, sent, *_ in turn.left:
+            if isinstance(sent, Confirm):
+                self.round = max(self.round, sent.round)
+                self.coming.append((to, Confirmed(sent.ballot, sent.round)))
+            elif isinstance(sent, Accept | Accepted):
+                self.coming.append((to, Accepted(sent.ballot, sent.slot)))
+            elif isinstance(sent, Reply) and sent.client != "c3":
+                self._judge(to, sent)
         if is_read and (turn.sent(Confirm) or not self.needed):
             self.due[message] = self.round, node.process.next_slot - 1
         for read in filter(self._is_due, self.waiting):

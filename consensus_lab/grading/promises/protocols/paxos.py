@@ -109,8 +109,8 @@ def proposes_the_highest_vote(trial: Trial) -> None:
         with node.quietly():
             node.fires(Overdue())
         votes = [None, *(Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
-        told = {acceptor: pick(trial, votes) for acceptor in shuffled(trial, acceptors)[: size // 2 + 1]}
-        _proposes(node, told, own)
+        reported = {acceptor: pick(trial, votes) for acceptor in shuffled(trial, acceptors)[: size // 2 + 1]}
+        _proposes(node, reported, own)
 
 
 RISING = (Ballot(9, "p3"), Ballot(10, "p2"), Ballot(10, "p3"))
@@ -136,12 +136,12 @@ def _outbid(node: Alone, own: object) -> list[str]:
     return [other for other in node.others if other.startswith("a")]
 
 
-def _proposes(node: Alone, told: dict[str, Accept | None], own: object) -> None:
+def _proposes(node: Alone, reported: dict[str, Accept | None], own: object) -> None:
     ballot = node.process.ballot
-    for acceptor, vote in told.items():
+    for acceptor, vote in reported.items():
         node.hears(acceptor, Promise(ballot, vote))
     proposed = set(node.turn.sent(Accept))
-    if highest := max(filter(None, told.values()), key=lambda vote: vote.ballot, default=None):
+    if highest := max(filter(None, reported.values()), key=lambda vote: vote.ballot, default=None):
         why = tr("The highest vote is {vote}. It may be chosen already, so it must be proposed.", vote=Short(highest))
         node.must(proposed == {Accept(ballot, highest.value)}, why)
     else:
@@ -150,7 +150,7 @@ def _proposes(node: Alone, told: dict[str, Accept | None], own: object) -> None:
 
 
 def learns_from_a_majority(trial: Trial) -> None:
-    """A value is learned and told exactly when a majority has voted for it in one ballot."""
+    """A value is learned and announced exactly when a majority has voted for it in one ballot."""
     size = pick(trial, (3, 1, 2, 4, 5, 6, 7))
     trial.given("with {count} acceptors", count=size)
     node = Alone(trial, cast(3, size, 1, learner=trial.kind), "l1")
@@ -176,9 +176,9 @@ def learns_from_a_majority(trial: Trial) -> None:
             node.must(learned or turn.decided, tr("The value is chosen, so the learner must learn it now."))
         node.must(not (learned and turn.decided), tr("self.learn announces the value only once."))
         learned |= is_chosen
-        told = [*turn.decided, *(message.value for message in turn.sent(Decided))]
+        announced = [*turn.decided, *(message.value for message in turn.sent(Decided))]
         why = tr("A value is chosen only when more than half of the acceptors have voted for it in the same ballot.")
-        node.must(all(learned and value == chosen for value in told), why)
+        node.must(all(learned and value == chosen for value in announced), why)
 
 
 def never_repeats_a_ballot(trial: Trial) -> None:

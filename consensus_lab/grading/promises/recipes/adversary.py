@@ -19,7 +19,7 @@ from consensus_lab.grading.findings import overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises.recipes.corners import corners
-from consensus_lab.grading.promises.recipes.game import MOST_DEPTH, Game, Move, is_plain
+from consensus_lab.grading.promises.recipes.game import MOST_DEPTH, ClientMove, Game, is_plain
 from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice, Promise
 from consensus_lab.grading.promises.recipes.report import is_final, note_class, refute
 from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run, Step
@@ -66,7 +66,7 @@ def by_chance(
 
 
 def _counted(game: Game) -> Game:
-    steps = [move.step for move in game.moves if isinstance(move, Move)]
+    steps = [move.step for move in game.moves if isinstance(move, ClientMove)]
     answers, requests, sessions = map(steps.count, FAULTS)
     tally.update(games=1, answers=answers, requests=requests, sessions=sessions, crashes=len(game.run.crashed))
     return game
@@ -123,11 +123,13 @@ def _each_disturbance(kind: type, promise: Promise, faults: bool) -> Iterator[Ga
     yield calm
     if not faults:
         yield Game(kind, promise).play(calm.moves, promise.second_use())
-    points = [(calm.moves[:place], move.client) for place, move in enumerate(calm.moves) if isinstance(move, Move)]
+    points = [
+        (calm.moves[:place], move.client) for place, move in enumerate(calm.moves) if isinstance(move, ClientMove)
+    ]
     for step in FAULTS if faults else (None,):
         for before, client in points:
             later = [act for act in promise.acts if act not in before]
-            moves = [*before, Move(step, client)] if step else before
+            moves = [*before, ClientMove(step, client)] if step else before
             if step:
                 again = promise.second_use() if len(before) in calm.writes else []
                 yield Game(kind, promise).play(moves, later).play((), again)
@@ -135,7 +137,7 @@ def _each_disturbance(kind: type, promise: Promise, faults: bool) -> Iterator[Ga
                 yield _behind_its_back(Game(kind, promise), moves, later, client)
 
 
-def _behind_its_back(game: Game, moves: list[Move | Act], acts: list[Act], client: str) -> Game:
+def _behind_its_back(game: Game, moves: list[ClientMove | Act], acts: list[Act], client: str) -> Game:
     """After these moves the client stands still, while the next act happens and the others go on as far as they can."""
     for move in moves:
         game.move(move)
@@ -154,7 +156,7 @@ def _always_overtaken(game: Game, given: Iterable[Act]) -> Game:
         if not busy or isinstance(game.run.next_request(busy[0]), WRITES):
             turns = turns - 1 if game.move(game.promise.overtake) else 0
         for client in busy[:1]:
-            game.move(Move(Step.GO_ON, client))
+            game.move(ClientMove(Step.GO_ON, client))
     return game.play(())
 
 
@@ -167,7 +169,7 @@ def always_lost(game: Game, requests: tuple[type, ...]) -> Game:
         for client in busy[:1]:
             is_lost = turns > 0 and isinstance(game.run.next_request(client), requests)
             turns -= is_lost
-            game.move(Move(Step.LOSE_REQUEST if is_lost else Step.GO_ON, client))
+            game.move(ClientMove(Step.LOSE_REQUEST if is_lost else Step.GO_ON, client))
     return game
 
 
@@ -212,7 +214,7 @@ class _Chance:
             self.client = dice.choice(awake or busy)
         client = self.client
         if not self._lose(client):
-            game.move(Move(Step.GO_ON, client))
+            game.move(ClientMove(Step.GO_ON, client))
         if not self.slow and dice.random() < (0.15 if is_plain(game.moves[-1]) else 0.5):
             self.slow = client
         return True
@@ -222,10 +224,10 @@ class _Chance:
         dice, request = self.dice, self.game.run.next_request(client)
         if request is not None and self.cursed.get(client):
             self.cursed[client] -= 1
-            return self.game.move(Move(dice.choice(FAULTS[:2]), client))
+            return self.game.move(ClientMove(dice.choice(FAULTS[:2]), client))
         if not self.losses or dice.random() >= self.danger * (2 if isinstance(request, WRITES) else 1):
             return False
-        if not self.game.move(Move(dice.choices(FAULTS, (4, 3, 1 if request else 2))[0], client)):
+        if not self.game.move(ClientMove(dice.choices(FAULTS, (4, 3, 1 if request else 2))[0], client)):
             return False
         self.losses -= 1
         self.cursed[client] = dice.choices((0, 1, 2, 12), (18, 4, 2, 1))[0]
@@ -235,10 +237,10 @@ class _Chance:
 def _smallest(game: Game) -> Game:
     """Take out acts and faults, first many at once and then one by one, as long as the game still fails."""
     budget = MOST_MOVES_TO_SHRINK
-    width = max(1, len(_told(game)) // 2)
+    width = max(1, len(_unusual_places(game)) // 2)
     while width and not is_final(game.error):
         start, before = 0, game
-        while budget > 0 and (places := _told(game)[start : start + width]):
+        while budget > 0 and (places := _unusual_places(game)[start : start + width]):
             for moves in _without(game.moves, places):
                 smaller = Game(game.kind, game.promise).play(moves)
                 budget -= len(smaller.moves) + 5
@@ -251,15 +253,17 @@ def _smallest(game: Game) -> Game:
     return game
 
 
-def _without(moves: list[Move | Act], places: list[int]) -> Iterator[list[Move | Act]]:
+def _without(moves: list[ClientMove | Act], places: list[int]) -> Iterator[list[ClientMove | Act]]:
     """The moves without these. A fault has cost its client some steps, which may have to go with it."""
     yield [move for place, move in enumerate(moves) if place not in places]
     fault = moves[places[0]]
-    if len(places) == 1 and isinstance(fault, Move):
-        steps = [place for place in range(places[0], len(moves)) if moves[place] == Move(Step.GO_ON, fault.client)]
+    if len(places) == 1 and isinstance(fault, ClientMove):
+        steps = [
+            place for place in range(places[0], len(moves)) if moves[place] == ClientMove(Step.GO_ON, fault.client)
+        ]
         for count in (1, 2):
             yield [move for place, move in enumerate(moves) if place not in (*places, *steps[:count])]
 
 
-def _told(game: Game) -> list[int]:
+def _unusual_places(game: Game) -> list[int]:
     return [place for place, move in enumerate(game.moves) if not is_plain(move)]

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from copy import copy
 from functools import partial
 
-from consensus_lab.grading.promises.recipes.game import Game, Move
+from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import Act, Promise, Race
 from consensus_lab.grading.promises.recipes.run import WRITES, Run, Step
 
@@ -30,7 +30,7 @@ def corners(kind: type, promise: Promise, faults: bool) -> Iterator[Game]:
         yield calm
         for before, client in _writes(calm) if faults else ():
             later = [act for act in acts if act not in before]
-            yield Game(kind, promise).play([*before, Move(Step.LOSE_ANSWER, client)], later)
+            yield Game(kind, promise).play([*before, ClientMove(Step.LOSE_ANSWER, client)], later)
     for_two = copy(promise)
     for_two.clients = ["c1", "c2"]
     for race in promise.races() if faults else ():
@@ -49,10 +49,10 @@ def _named(promise: Promise, names: Sequence[str]) -> list[Act]:
     return [partial(Run.name, client=client, me=me) for client, me in zip(promise.clients, names, strict=False)]
 
 
-def _writes(game: Game, since: int = 0) -> Iterator[tuple[list[Move | Act], str]]:
+def _writes(game: Game, since: int = 0) -> Iterator[tuple[list[ClientMove | Act], str]]:
     """For each of the first writes, the moves before it and its client."""
     for place in sorted(place for place in game.writes if place >= since)[:FIRST_WRITES]:
-        if place < len(game.moves) and isinstance(move := game.moves[place], Move):
+        if place < len(game.moves) and isinstance(move := game.moves[place], ClientMove):
             yield game.moves[:place], move.client
 
 
@@ -68,7 +68,7 @@ def _raced(kind: type, promise: Promise, race: Race) -> Iterator[Game]:
         for step in (Step.LOSE_REQUEST, Step.LOSE_ANSWER):
             for pauses in (True, False):
                 game = Game(kind, promise)
-                for move in (*before, Move(step, client), rival):
+                for move in (*before, ClientMove(step, client), rival):
                     game.move(move)
                 has_paused = _rival_goes_on(game, pauses)
                 game.calm(without="c2")
@@ -81,7 +81,7 @@ def _rival_goes_on(game: Game, pauses: bool) -> bool:
     """Let c2 go on alone. True if it `pauses` after its first write, and has more to do."""
     while game.error is None and "c2" in game.run.busy():
         writes = isinstance(game.run.next_request("c2"), WRITES)
-        game.move(Move(Step.GO_ON, "c2"))
+        game.move(ClientMove(Step.GO_ON, "c2"))
         if pauses and writes:
             return "c2" in game.run.busy()
     return False

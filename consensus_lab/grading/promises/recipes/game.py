@@ -14,7 +14,7 @@ MOST_DEPTH = 20
 """Calls of a recipe inside of each other. A loop needs a third of them, however often it is disturbed."""
 
 
-class Move(NamedTuple):
+class ClientMove(NamedTuple):
     """A step of one client."""
 
     step: Step
@@ -30,24 +30,28 @@ class Game:
     def __init__(self, kind: type, promise: Promise) -> None:
         self.kind, self.promise = kind, promise
         self.run = Run(kind, promise.caller, len(promise.clients), promise.path)
-        self.moves: list[Move | Act] = []
+        self.moves: list[ClientMove | Act] = []
         self.writes: set[int] = set()  # the places of the moves that were about a write
         self.error: BaseException | None = None
         self.call: Call | None = None
         self._in_a_row = 0
         promise.begin(self.run)
 
-    def move(self, move: Move | Act) -> bool:
+    def move(self, move: ClientMove | Act) -> bool:
         """Make a move and judge it. False if it is not possible now, or if the game is over."""
         if self.error is not None:
             return False
-        if isinstance(move, Move) and move.step is Step.EXPIRE and not self.promise.may_expire(self.run, move.client):
+        if (
+            isinstance(move, ClientMove)
+            and move.step is Step.EXPIRE
+            and not self.promise.may_expire(self.run, move.client)
+        ):
             return False
-        if isinstance(move, Move) and isinstance(self.run.next_request(move.client), WRITES):
+        if isinstance(move, ClientMove) and isinstance(self.run.next_request(move.client), WRITES):
             self.writes.add(len(self.moves))
         self.moves.append(move)
         try:
-            if not (self.run.take(*move) if isinstance(move, Move) else move(self.run)):
+            if not (self.run.take(*move) if isinstance(move, ClientMove) else move(self.run)):
                 self.moves.pop()
                 return False
             self._in_a_row = self._in_a_row + 1 if is_plain(move) else 0
@@ -60,7 +64,7 @@ class Game:
         """Let the clients go on in turn, until all have finished or wait."""
         while self.error is None and (busy := [client for client in self.run.busy() if client != without]):
             for client in busy:
-                self.move(Move(Step.GO_ON, client))
+                self.move(ClientMove(Step.GO_ON, client))
 
     def act(self, acts: list[Act]) -> bool:
         """Take the first of the acts that can happen out of the list, and let it happen."""
@@ -70,7 +74,7 @@ class Game:
                 return True
         return False
 
-    def play(self, moves: Iterable[Move | Act], then: Iterable[Act] = ()) -> Game:
+    def play(self, moves: Iterable[ClientMove | Act], then: Iterable[Act] = ()) -> Game:
         """Make those of the moves that are possible. Then finish calmly, with one act after another."""
         for move in moves:
             self.move(move)
@@ -125,6 +129,6 @@ class Game:
         return tr(writes, client=client)
 
 
-def is_plain(move: Move | Act) -> bool:
+def is_plain(move: ClientMove | Act) -> bool:
     """Whether a client just goes on. All other moves are part of the case, and the report tells them."""
-    return isinstance(move, Move) and move.step is Step.GO_ON
+    return isinstance(move, ClientMove) and move.step is Step.GO_ON

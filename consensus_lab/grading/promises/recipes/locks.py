@@ -94,8 +94,8 @@ class InLine(Promise):
 
     def other_queues(self, run: Run, name: str) -> bool:
         made = f"{name}{run.server.database.tree.nodes[self.path].cversion:010d}"
-        said = tr("{name} gets in line", name=made)
-        return run.write(said, Create(f"{self.path}/{name}", CreateMode.EPHEMERAL_SEQUENTIAL))
+        clause = tr("{name} gets in line", name=made)
+        return run.write(clause, Create(f"{self.path}/{name}", CreateMode.EPHEMERAL_SEQUENTIAL))
 
     def other_leaves(self, run: Run, place: int) -> bool:
         own = {name for client in self.clients for name in run.owned(client, self.path)}
@@ -115,8 +115,8 @@ class InLine(Promise):
         return tr("{client} asks for the lock", client=client)
 
     def releases(self, run: Run, client: str) -> bool:
-        said = tr("{client} releases the lock", client=client)
-        return self.has_turn(run, client) and self.calls(client, "release", said=said)(run)
+        clause = tr("{client} releases the lock", client=client)
+        return self.has_turn(run, client) and self.calls(client, "release", said=clause)(run)
 
     def changed(self, run: Run, change: Change) -> None:
         if (call := change.call) is None:
@@ -196,21 +196,21 @@ class StandsInLineOnce(InLine):
         if call.method != self.method or not run.session(call.client):
             return
         mine, nodes = run.owned(call.client, self.path), run.tree.children(self.path)
-        told = {"client": call.client, "result": brief(call.result)}
+        values = {"client": call.client, "result": brief(call.result)}
         if len(mine) > 1:
             twice = "{client} has the nodes {names}. It deletes only one, so everybody behind the other waits for ever."
-            raise Broken(tr(twice, names=tr(", ").join(mine), **told))
+            raise Broken(tr(twice, names=tr(", ").join(mine), **values))
         if not isinstance(call.result, str) or call.result not in nodes:
             nothing = "{client} returned {result}, which is not the name of a child of {path}. It has no place in line."
-            raise Broken(tr(nothing, path=self.path, **told))
+            raise Broken(tr(nothing, path=self.path, **values))
         if not nodes[call.result].owner:
-            raise Broken(tr("{client}'s node is not ephemeral. If it crashes, the lock is never free again.", **told))
+            raise Broken(tr("{client}'s node is not ephemeral. If it crashes, the lock is never free again.", **values))
         if call.result not in mine:
             stolen = "{client} returned {result}, the node of another client. Both will hold the lock at once."
-            raise Broken(tr(stolen, **told))
+            raise Broken(tr(stolen, **values))
         if not re.fullmatch(rf"{re.escape(run.clients[call.client].me)}.*{WRITER}\d{{10}}", call.result):
             unknown = "{client} named its node {result}. Clients know a lock's node by zk.me, __lock__ and its number."
-            raise Broken(tr(unknown, **told))
+            raise Broken(tr(unknown, **values))
 
 
 class StopsWhenCutOff(InLine):

@@ -55,8 +55,8 @@ class CountsOnce(Promise):
         return [Race((), [self.calls("c1", "add", 5), self.calls("c2", "add", amount)]) for amount in (5, 1, -5)]
 
     def begin(self, run: Run) -> None:
-        said = tr("the counter is {number}", number=self.start.decode() or repr(self.start))
-        self.create(run, self.path, self.start, said)
+        clause = tr("the counter is {number}", number=self.start.decode() or repr(self.start))
+        self.create(run, self.path, self.start, clause)
 
     def other_adds(self, run: Run, amount: int = 10) -> bool:
         total = self.total(run.tree) + amount
@@ -173,16 +173,16 @@ class TakesTheLowest(Promise):
             raise Broken(tr(stray, client=call.client, name=name, path=self.path))
         old, new = self.loads_in(change.before), self.loads_in(change.after)
         for name in (name for name in old if old[name] != new[name]):
-            told = {"client": call.client, "name": name, "old": old[name], "new": new[name]}
+            values = {"client": call.client, "name": name, "old": old[name], "new": new[name]}
             if call.seen:
                 twice = "{client} added to the load of {first}, and then to that of {name}. One call counts twice."
-                raise Broken(tr(twice, first=call.seen[0], **told))
+                raise Broken(tr(twice, first=call.seen[0], **values))
             if new[name] != old[name] + 1:
                 miscounted = "{client} took the load of {name} from {old} to {new}. Each call must add exactly 1."
-                raise Broken(tr(miscounted, **told))
+                raise Broken(tr(miscounted, **values))
             if old[name] > old[best := min(old, key=old.__getitem__)]:
                 unfair = "{client} chose {name} with the load {old}, while {best} had {least}. The load is not spread."
-                raise Broken(tr(unfair, best=best, least=old[best], **told))
+                raise Broken(tr(unfair, best=best, least=old[best], **values))
             call.seen.append(name)
 
     def returned(self, run: Run, call: Call) -> None:
@@ -228,10 +228,10 @@ class NeverGoesBack(Promise):
         ]
 
     def other_notes(self, run: Run, done: int) -> bool:
-        said, data = tr("another client notes {done}", done=done), b"%d" % done
+        clause, data = tr("another client notes {done}", done=done), b"%d" % done
         if self.mine not in run.tree:
-            return run.write(said, Create(self.mine, data=data)) and run.age(self.mine, self.age)
-        return done >= number_in(run.tree, self.mine) and run.write(said, SetData(self.mine, data))
+            return run.write(clause, Create(self.mine, data=data)) and run.age(self.mine, self.age)
+        return done >= number_in(run.tree, self.mine) and run.write(clause, SetData(self.mine, data))
 
     def overtake(self, run: Run) -> bool:
         return self.mine in run.tree and self.other_notes(run, number_in(run.tree, self.mine) + 1)

@@ -142,7 +142,7 @@ class Promise:
     def create(self, run: Run, path: str, data: bytes = b"", said: str = "") -> None:
         """Create a node that has a past, and those above it."""
         if path == self.path != self.usual_path:
-            run.told.append(tr("the path is {path}", path=path))
+            run.clauses.append(tr("the path is {path}", path=path))
         above = [each for each in reversed(list(ancestors(path))) if each != ROOT and each not in run.tree]
         run.write(said, *map(m.Create, above), m.Create(path, data=data))
         run.age(path, self.age)
@@ -150,7 +150,7 @@ class Promise:
     def calls(self, client: str, method: str, *given: Any, shown: str = "", said: str = "") -> Act:
         """The act in which a client calls the recipe. The report has the call as `shown`, or the clause `said`."""
         said = tr("{client} calls {call}", client=client, call=shown) if shown else said
-        return partial(Run.call, client=client, call=m.Call(method, given, self.made_with), said=said)
+        return partial(Run.call, client=client, call=m.Call(method, given, self.made_with), clause=said)
 
     def mix(self, dice: Dice, calls: Sequence[Act], others: Sequence[Act]) -> None:
         """Make the acts of both, each in its own order. A call comes first."""

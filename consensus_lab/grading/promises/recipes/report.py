@@ -46,12 +46,12 @@ class Retold(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _Told(Finding):
+class _CaseFinding(Finding):
     """Its claim is the whole first line, which names the case instead of a step."""
 
     lines: tuple[str, ...] = ()
 
-    def retold(self, retold: Retold) -> _Told:
+    def retold(self, retold: Retold) -> _CaseFinding:
         """With these sentences. What was printed gets the numbers of rounds, too."""
         printed: dict[int, str] = {}
         for step, text in self.printed.items():
@@ -99,8 +99,8 @@ def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | Non
     error = game.error
     assert error is not None
     if isinstance(error, NotImplementedError):
-        raise not_written(error, _case(game.run.told)) from None
-    when = tr("when {steps}", steps=_case(game.run.told))
+        raise not_written(error, _case(game.run.clauses)) from None
+    when = tr("when {steps}", steps=_case(game.run.clauses))
     headline = tr("{rule} fails {when}: {claim}", rule=rule, when=when, claim=_what(error, game.kind))
     headline += _remembered(game.kind)
     played = cast(len(game.run.clients) + 1, recipe=game.kind, caller=game.promise.caller)
@@ -110,14 +110,14 @@ def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | Non
     how = tr("The smallest case that the adversary found, as a run:")
     kind = NeverEnds if is_final(error) else Refuted
     steps = tuple(replay.steps)
-    told = _Told(headline, how, played, Seeded(1), steps, kind, printed=printed.text, grader=game.run.other)
-    (told.retold(retell(game, replay)) if retell and replay.steps else told).refute()
+    finding = _CaseFinding(headline, how, played, Seeded(1), steps, kind, printed=printed.text, grader=game.run.other)
+    (finding.retold(retell(game, replay)) if retell and replay.steps else finding).refute()
 
 
-def _case(told: list[str]) -> str:
-    """The clauses as one, without repetitions. Of too many, the first and the last are told."""
+def _case(all_clauses: list[str]) -> str:
+    """The clauses as one, without repetitions. Of too many, the first and the last are kept."""
     clauses = []
-    for clause, same in groupby(told):
+    for clause, same in groupby(all_clauses):
         count = len(list(same))
         clauses.append(clause if count == 1 else tr("{what} ({count} times)", what=clause, count=count))
     if len(clauses) > MOST_CLAUSES:

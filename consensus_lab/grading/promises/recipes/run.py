@@ -122,7 +122,7 @@ class Run:
         self.crashed: set[str] = set()
         self.news: list[Change | Call] = []  # writes, and calls that have ended, until the promise has judged them
         self.log: list[tuple[Step | None, str, Any]] = []  # None: a command
-        self.told: list[str] = []  # the case, in clauses
+        self.clauses: list[str] = []  # the case, in clauses
         self.is_fresh = False  # whether a call that begins now gets a new object of the recipe
         self._names: dict[str, str] = {}  # what clients are called from their first call on
         self._timers: dict[str, deque[Any]] = {name: deque() for name in names}
@@ -132,13 +132,13 @@ class Run:
 
     # -- for promises ------------------------------------------------------------------------------------------------
 
-    def call(self, client: str, call: m.Call, said: str = "", *, restarts: bool = False) -> bool:
+    def call(self, client: str, call: m.Call, clause: str = "", *, restarts: bool = False) -> bool:
         """Begin a call. False if the client is in another one, or has no session and no caller that `restarts`."""
         if (client in self.latest and not self.latest[client].ended) or (self.is_lost(client) and not restarts):
             return False
         shown = f"{call.method}({', '.join(map(brief, call.given))})"
-        said = said or tr("{client} calls {call}", client=client, call=shown)
-        self._say(tr("{what} with a new object of the recipe", what=said) if self.is_fresh else said)
+        clause = clause or tr("{client} calls {call}", client=client, call=shown)
+        self._say(tr("{what} with a new object of the recipe", what=clause) if self.is_fresh else clause)
         call = replace(call, fresh=self.is_fresh, me=self._names.pop(client, ""))
         self.latest[client] = Call(client, call.method, call.given, [self.tree])
         self.calls.append(self.latest[client])
@@ -151,28 +151,28 @@ class Run:
         if client in self.latest:
             return False
         self._names[client] = me
-        self.told.append(tr("the zk.me of {client} is {name}", client=client, name=repr(me)))
+        self.clauses.append(tr("the zk.me of {client} is {name}", client=client, name=repr(me)))
         return True
 
     def remake(self, path: str, data: bytes) -> bool:
         """Between calls, the other client replaces a node without children by a new one of the same name."""
         if path not in self.tree or self.tree.children(path) or not all(call.ended for call in self.calls):
             return False
-        said = tr("{path} is deleted and created again with the data {data}", path=path, data=brief(data))
-        return self.write(said, m.Delete(path), m.Create(path, data=data))
+        clause = tr("{path} is deleted and created again with the data {data}", path=path, data=brief(data))
+        return self.write(clause, m.Delete(path), m.Create(path, data=data))
 
-    def write(self, said: str, *writes: Any) -> bool:
-        """The other client carries out these writes at once. `said` is the clause for the report, if it matters."""
-        self._say(said)
+    def write(self, clause: str, *writes: Any) -> bool:
+        """The other client carries out these writes at once. `clause` describes them in the report, if they matter."""
+        self._say(clause)
         word = writes[0] if len(writes) == 1 else m.Multi(writes)
         self.log.append((None, self.other, word))
         self._serve(self.other, word)
         return True
 
-    def age(self, path: str, by: int, said: str = "") -> bool:
+    def age(self, path: str, by: int, clause: str = "") -> bool:
         """Let the versions of a node rise, and with them the numbers of its sequential children."""
         if by:
-            self._say(said)
+            self._say(clause)
             self.log.append((None, SERVER, m.Age(path, by)))
             self.server.tell(Received("", m.Age(path, by)))
         return True
@@ -231,10 +231,10 @@ class Run:
 
     def _crash(self, client: str) -> None:
         """Its session ends at once. To the others, the time between a crash and the expiry is like a slow client."""
-        said = self._when(tr("{client} crashes", client=client), client)
+        clause = self._when(tr("{client} crashes", client=client), client)
         if method := self._named(self.next_request(client)):
-            said = tr("{what} before {client}'s {request} arrives", what=said, client=client, request=method)
-        self.told.append(said)
+            clause = tr("{what} before {client}'s {request} arrives", what=clause, client=client, request=method)
+        self.clauses.append(clause)
         self.log.append((Step.CRASH, client, m.Expire(self.session(client))))
         self.crashed.add(client)
         self.latest.pop(client, None)
@@ -260,12 +260,12 @@ class Run:
         method = self._named(request) or type(request).__name__
         self.log.append((step, client, None))
         if step is Step.LOSE_ANSWER:
-            self.told.append(tr("the answer to {client}'s {request} is lost", client=client, request=method))
+            self.clauses.append(tr("the answer to {client}'s {request} is lost", client=client, request=method))
             self._serve(client, request, deaf=client)
         elif request is not None:
-            self.told.append(tr("{client}'s {request} is lost on its way", client=client, request=method))
+            self.clauses.append(tr("{client}'s {request} is lost on its way", client=client, request=method))
         else:
-            self.told.append(self._when(tr("{client} loses its connection", client=client), client))
+            self.clauses.append(self._when(tr("{client} loses its connection", client=client), client))
         self.requests[client].clear()
         self.server.tell(Received(client, None))
         self._tell(client, Disconnected(SERVER))
@@ -295,15 +295,15 @@ class Run:
             if clause and (method := self._named(self.next_request(client))):
                 clause = tr("{what} before {client}'s {request} arrives", what=clause, client=client, request=method)
                 break
-        self.told += [clause] if clause else []
+        self.clauses += [clause] if clause else []
 
     def _serve(self, client: str, word: Any, deaf: str = "") -> None:
         outcome = self.server.tell(Received(client, word))
         if outcome.records:
             self._look(self.latest.get(client))
-        for to, said in outcome.said:
+        for to, reply in outcome.said:
             if to in self.clients and to != deaf:
-                self._tell(to, said)
+                self._tell(to, reply)
 
     def _look(self, writer: Call | None) -> None:
         number = self.server.sessions.index
@@ -326,7 +326,7 @@ class Run:
         self._naps[name] = 0
         if call is not None and not call.ended:
             call.notes = client.caller.notes
-            call.requests += sum(not isinstance(said, OF_THE_LIBRARY) for said in outcome.said)
+            call.requests += sum(not isinstance(request, OF_THE_LIBRARY) for request in outcome.said)
             if client.ended:
                 call.ended, call.result, call.error = True, client.result, client.error
                 self.news.append(call)

@@ -51,8 +51,8 @@ class StaysRegistered(Promise):
         if not run.owned(call.client, self.service):
             raise Broken(tr("the server's node is not ephemeral. After a crash, clients would still find the server."))
         with suppress(ValueError, TypeError, KeyError):
-            told = json.loads(next(iter(nodes.values())).data)
-            if (told["address"], told["port"]) == self.made_with[2:]:
+            instance = json.loads(next(iter(nodes.values())).data)
+            if (instance["address"], instance["port"]) == self.made_with[2:]:
                 return
         raise Broken(tr("the server's node does not have the data that register writes. No client can reach it."))
 

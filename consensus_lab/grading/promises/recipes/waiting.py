@@ -89,8 +89,8 @@ class WaitsWhileItExists(Promise):
         self.create(run, self.path, self.start)
 
     def other_writes(self, run: Run, data: bytes) -> bool:
-        said = tr("another client writes {data}", data=brief(data))
-        return self.node in run.tree and run.write(said, SetData(self.node, data))
+        clause = tr("another client writes {data}", data=brief(data))
+        return self.node in run.tree and run.write(clause, SetData(self.node, data))
 
     def overtake(self, run: Run) -> bool:
         return self.other_writes(run, self.start)
@@ -202,8 +202,8 @@ class TellsWhoCameAndWent(Promise):
         return bool(gone := self._gone(run, name)) and run.write(tr("{name} leaves", name=repr(name)), *gone)
 
     def restarts(self, run: Run, name: str) -> bool:
-        said = tr("{name} replaces its node with a new one", name=repr(name))
-        return bool(gone := self._gone(run, name)) and run.write(said, *gone, self._node(name))
+        clause = tr("{name} replaces its node with a new one", name=repr(name))
+        return bool(gone := self._gone(run, name)) and run.write(clause, *gone, self._node(name))
 
     def overtake(self, run: Run) -> bool:
         return self.restarts(run, "ann")
@@ -286,7 +286,7 @@ class MeetsTheOthers(Promise):
         return self.may_expire(run, client) and run.take(Step.EXPIRE, client)
 
     def begin(self, run: Run) -> None:
-        run.told.append(tr("the barrier is for {count} clients", count=len(self.clients)))
+        run.clauses.append(tr("the barrier is for {count} clients", count=len(self.clients)))
         self.create(run, self.path)
 
     def takes_part(self, run: Run, call: Act, client: str, method: str, turn: int) -> bool:

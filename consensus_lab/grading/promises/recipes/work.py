@@ -96,8 +96,8 @@ class _WithDo(Promise):
 
 def _comes_and_goes(run: Run, path: str) -> bool:
     """Wakes the clients that watch the children, and leaves them as they were."""
-    said = tr("{path} is created and deleted at once", path=path)
-    return path not in run.tree and run.write(said, Create(path), Delete(path))
+    clause = tr("{path} is created and deleted at once", path=path)
+    return path not in run.tree and run.write(clause, Create(path), Delete(path))
 
 
 class DoesEachCommand(_WithDo):
@@ -147,8 +147,8 @@ class DoesEachCommand(_WithDo):
     def other_gives(self, run: Run, prefix: str, text: bytes, gap: int) -> bool:
         run.age(self.path, gap)
         name = f"{prefix}{run.server.database.tree.nodes[self.path].cversion:010d}"
-        said = tr("{name} is given with the text {text}", name=name, text=brief(text))
-        return run.write(said, Create(f"{self.path}/{prefix}", CreateMode.PERSISTENT_SEQUENTIAL, text))
+        clause = tr("{name} is given with the text {text}", name=name, text=brief(text))
+        return run.write(clause, Create(f"{self.path}/{prefix}", CreateMode.PERSISTENT_SEQUENTIAL, text))
 
     def other_does(self, run: Run) -> bool:
         """Between two calls, another client was this worker for a while."""
@@ -210,9 +210,9 @@ class DoesEachCommand(_WithDo):
 
 def _puts(run: Run, path: str, elements: list[tuple[int, bytes]]) -> bool:
     """Another client adds these elements, each with its priority, at once."""
-    told = (tr("{data} with priority {priority}", data=brief(data), priority=priority) for priority, data in elements)
+    parts = (tr("{data} with priority {priority}", data=brief(data), priority=priority) for priority, data in elements)
     made = (Create(f"{path}/entry-{each:03d}-", CreateMode.PERSISTENT_SEQUENTIAL, data) for each, data in elements)
-    return run.write(tr("another client adds {elements}", elements=tr(", ").join(told)), *made)
+    return run.write(tr("another client adds {elements}", elements=tr(", ").join(parts)), *made)
 
 
 def _elements(dice: Dice, path: str, count: int) -> Act:
@@ -284,13 +284,13 @@ class TakesTheFirst(Promise):
 
     def returned(self, run: Run, call: Call) -> None:
         must_return(call, bytes)
-        told = {"client": call.client, "result": brief(call.result)}
+        values = {"client": call.client, "result": brief(call.result)}
         if not call.seen:
             shared = "{client} returned {result}, but has deleted no element. Another client may get the same one."
-            raise Broken(tr(shared, **told))
+            raise Broken(tr(shared, **values))
         if call.result != call.seen[0]:
             wrong = "{client} deleted the element {data}, but returned {result}. That element is lost."
-            raise Broken(tr(wrong, data=brief(call.seen[0]), **told))
+            raise Broken(tr(wrong, data=brief(call.seen[0]), **values))
 
     def waits(self, run: Run, call: Call) -> None:
         if call.seen:

@@ -56,8 +56,8 @@ class Case(DoesEachTask):
         self.path, self.made_with = self.usual_path, ()
         self.clients = [f"c{number}" for number in range(1, len(roles) + 1)]
         self.roles = dict(zip(self.clients, roles, strict=True))
-        said = {MASTER: _as_master, WORKER: _as_worker}
-        return [self.calls(client, role, said=said[role](client)) for client, role in self.roles.items()]
+        clause_of = {MASTER: _as_master, WORKER: _as_worker}
+        return [self.calls(client, role, said=clause_of[role](client)) for client, role in self.roles.items()]
 
     def may_expire(self, run: Run, client: str) -> bool:
         return self.roles[client] in self.trouble.mortal

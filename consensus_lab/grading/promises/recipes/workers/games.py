@@ -7,7 +7,7 @@ from functools import partial
 
 from consensus_lab.grading.projects.runs import seed_offset
 from consensus_lab.grading.promises.recipes.adversary import always_lost, by_chance, first_lost
-from consensus_lab.grading.promises.recipes.game import Game, Move
+from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice
 from consensus_lab.grading.promises.recipes.report import refute
 from consensus_lab.grading.promises.recipes.run import READS, WRITES, Step
@@ -69,7 +69,7 @@ def _calm_but_for_work(game: Game, without: str = "") -> None:
         if not busy:
             return
         for client in busy:
-            game.move(Move(Step.GO_ON, client))
+            game.move(ClientMove(Step.GO_ON, client))
 
 
 def _each_fault(program: type, case: Case) -> Iterator[Game]:
@@ -82,7 +82,7 @@ def _each_fault(program: type, case: Case) -> Iterator[Game]:
     calm = Game(program, case).play((), [*case.starts, first])
     mortal = case.trouble.mortal[-1:]  # the roles before it had their turn in an earlier stage
     steps = (Step.CRASH, Step.EXPIRE) if mortal else (Step.LOSE_ANSWER, Step.LOSE_REQUEST)
-    points = [(place, move.client) for place, move in enumerate(calm.moves) if isinstance(move, Move)]
+    points = [(place, move.client) for place, move in enumerate(calm.moves) if isinstance(move, ClientMove)]
     points += [(len(calm.moves), client) for client in calm.run.latest]
     points = [(place, client) for place, client in points if not mortal or case.roles[client] in mortal]
     go_on = _calm_but_for_work if mortal == (MASTER,) else Game.calm
@@ -90,7 +90,7 @@ def _each_fault(program: type, case: Case) -> Iterator[Game]:
     for place, victim in (each for at, each in enumerate(points) if at % every == 0 or each[0] in calm.writes):
         for step in steps if mortal or place in calm.writes else steps[:1]:
             game, before = Game(program, case), calm.moves[:place]
-            for move in (*before, Move(step, victim)):
+            for move in (*before, ClientMove(step, victim)):
                 game.move(move)
             for act in (each for each in (*case.starts, first, second) if each not in before):
                 go_on(game, victim)

@@ -36,7 +36,7 @@ class Kind(IntEnum):
     SETUP = 5  # an empty, persistent node at the top is created, or exists already
 
 
-class Line(NamedTuple):
+class GameLine(NamedTuple):
     step: int  # from 0
     kind: Kind
     text: str
@@ -52,13 +52,13 @@ def retold(game: Game, replay: Replay) -> Retold:
     is_of_count = isinstance(game.error, Broken) and str(game.error).startswith("COUNTED")
     chosen = _about_the_count(lines) if is_of_count else _most_telling(lines)
     chosen.sort(key=lambda line: (rounds[line.step], lines.index(line)))
-    told = [f"{rounds[line.step]:>4}. {line.text}" for line in chosen]
+    numbered = [f"{rounds[line.step]:>4}. {line.text}" for line in chosen]
     watches = [] if is_of_count else [f"    {watches_of(client, replay.world)}" for client in sorted(game.run.latest)]
     how = tr("What matters in this run, numbered as the board's {count} rounds:", count=deck.last)
-    return Retold(how, [*told, *([tr("At the end:"), *watches] if watches else [])], rounds)
+    return Retold(how, [*numbered, *([tr("At the end:"), *watches] if watches else [])], rounds)
 
 
-def _about_the_count(lines: list[Line]) -> list[Line]:
+def _about_the_count(lines: list[GameLine]) -> list[GameLine]:
     """The faults, and all that touches /count or writes a result."""
     return [
         line
@@ -69,7 +69,7 @@ def _about_the_count(lines: list[Line]) -> list[Line]:
     ][-MOST_LINES:]
 
 
-def _most_telling(lines: list[Line]) -> list[Line]:
+def _most_telling(lines: list[GameLine]) -> list[GameLine]:
     """The last requests, and then by kind, the latest first. Of a client's reads of one node only the last counts."""
     requests = [line for line in lines if line.paths]
     last = [line for line in requests[-LAST_REQUESTS:] if line.kind is not Kind.SETUP or line is requests[-1]]
@@ -78,18 +78,18 @@ def _most_telling(lines: list[Line]) -> list[Line]:
     return sorted(others, key=lambda line: (line not in last and line.kind, -line.step))[:MOST_LINES]
 
 
-def _of_steps(run: Run, replay: Replay) -> Iterator[Line]:
+def _of_steps(run: Run, replay: Replay) -> Iterator[GameLine]:
     before = replay.start
     for number, step in enumerate(replay.steps):
         match step.choice:
             case Crash() | Reset() | Fire(timer=m.Expire()):
-                yield Line(number, Kind.FAULT, f"✗ {fault_in(before, step)}")
+                yield GameLine(number, Kind.FAULT, f"✗ {fault_in(before, step)}")
             case Submit(to=client, request=m.Call(method=role)):
                 starts = "the master {client} starts" if role == MASTER else "the worker {client} starts"
-                yield Line(number, Kind.START, tr(starts, client=client))
+                yield GameLine(number, Kind.START, tr(starts, client=client))
             case Deliver(sender=run.other, message=m.Create(path=path)) if path.count("/") == 2:
                 comes = "the grader ({client}) creates the task {path}"
-                yield Line(number, Kind.WORK, tr(comes, client=run.other, path=path))
+                yield GameLine(number, Kind.WORK, tr(comes, client=run.other, path=path))
             case Deliver(sender=client, message=request) if client != run.other and isinstance(request, READS + WRITES):
                 line = _of_request(number, client, request, before, step)
                 is_setup = request == m.Create(line.paths[0]) and line.paths[0].count("/") == 1
@@ -97,13 +97,13 @@ def _of_steps(run: Run, replay: Replay) -> Iterator[Line]:
         before = step.world
 
 
-def _of_request(number: int, client: str, request: Any, before: World, step: WorldStep) -> Line:
+def _of_request(number: int, client: str, request: Any, before: World, step: WorldStep) -> GameLine:
     changed = changes(before, step.world)
     kind = Kind.WRITE if changed else Kind.READ
-    return Line(number, kind, request_in(before, step, client), client, (*paths_of(request), *changed))
+    return GameLine(number, kind, request_in(before, step, client), client, (*paths_of(request), *changed))
 
 
-def _of_notes(run: Run, replay: Replay) -> Iterator[Line]:
+def _of_notes(run: Run, replay: Replay) -> Iterator[GameLine]:
     """The calls of `choose` and `do`. The board does not know them, so each gets the round that led to it."""
     for logged, client, note in LEDGERS[run].notes:
         if logged > len(replay.ends):
@@ -116,4 +116,4 @@ def _of_notes(run: Run, replay: Replay) -> Iterator[Line]:
         else:
             text = tr("{client}'s do for {task} returns", **named)
         steps = range(replay.ends[logged - 1])
-        yield Line(max((at for at in steps if replay.steps[at].choice.actor == client), default=0), Kind.WORK, text)
+        yield GameLine(max((at for at in steps if replay.steps[at].choice.actor == client), default=0), Kind.WORK, text)
