@@ -113,5 +113,5 @@ class ChangeRecord(DataNode):
     def pack_told(self) -> tuple[bytes, bytes, bytes, bytes]:
         """Pack the parts of a client's Stat that no write changes: czxid, ctime, cversion to owner, the last two."""
         stat = self.encoded_stat(self.child_count)
-        self.told = told = stat[:8], stat[16:24], stat[36:52], stat[56:]
-        return told
+        self.told = parts = stat[:8], stat[16:24], stat[36:52], stat[56:]
+        return parts

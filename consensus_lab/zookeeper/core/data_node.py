@@ -98,7 +98,7 @@ class DataNode:
             self.version & INT_MASK,
             (self.cversion * 2 - children) & INT_MASK,
             self.aversion & INT_MASK,
-            self.ephemeral_owner and told_owner(self.ephemeral_owner),
+            self.ephemeral_owner and visible_owner(self.ephemeral_owner),
             len(self.data) if self.data else 0,
             children,
             self.pzxid,
@@ -123,6 +123,6 @@ class DataNode:
         return listing
 
 
-def told_owner(owner: int) -> int:
+def visible_owner(owner: int) -> int:
     """The session that owns a node, as clients see it. It is 0 for containers and nodes with a TTL."""
     return 0 if owner == CONTAINER_OWNER or owner & _TTL_OWNERS == _TTL_OWNERS else owner

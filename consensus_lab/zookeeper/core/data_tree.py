@@ -148,8 +148,8 @@ class DataTree:
         if name == LIMIT_NODE and parent_path.startswith(QUOTA):
             self.quotas.remove(parent_path[len(QUOTA) :])
         self._count(path, -len(node.data or b""), -1)
-        told = self.data_watches.trigger(EventType.NodeDeleted, path, zxid, acl)
-        self.child_watches.trigger(EventType.NodeDeleted, path, zxid, acl, told)
+        notified = self.data_watches.trigger(EventType.NodeDeleted, path, zxid, acl)
+        self.child_watches.trigger(EventType.NodeDeleted, path, zxid, acl, notified)
         self.child_watches.trigger(EventType.NodeChildrenChanged, parent_path or ROOT, zxid, self.acls[parent.acl])
 
     def set_data(self, path: str, data: bytes | None, version: int, zxid: int, time: int) -> DataNode:

@@ -107,8 +107,8 @@ class Server:
 
     def _make_chain(self, audit: Audit | None) -> Chain:
         """Create the chain of processors."""
-        told = self.settings, self.authority, self.database, self.sessions, self.connections, self.latency
-        return standalone_chain(*told, audit)
+        parts = self.settings, self.authority, self.database, self.sessions, self.connections, self.latency
+        return standalone_chain(*parts, audit)
 
     def _make_opening(self, admit: Admit) -> SessionOpening:
         """Create the part that begins and ends sessions."""
@@ -222,8 +222,8 @@ class Server:
         admitted = self._identification.admits(connection) and not connection.throttled
         reads, fast, takes = (self._quick_reads, self._fast_paths, self._takes) if admitted else (NOTHING,) * 3
         longest, end = self.settings.longest_frame, len(data)
-        count = xid = type = said = 0
-        while end - at >= HEAD.size and said < MOST_ANSWERED:
+        count = xid = type = reply_bytes = 0
+        while end - at >= HEAD.size and reply_bytes < MOST_ANSWERED:
             length, xid, type = HEAD.unpack_from(data, at)
             stop = at + 4 + length
             if stop > end or not 8 <= length <= longest:
@@ -239,11 +239,11 @@ class Server:
                     break
             elif connection.written > connection.applied:
                 connection.followers.append(Follower(connection.written, read, xid, data[at + 12 : stop]))
-                said += ASSUMED_SIZE
+                reply_bytes += ASSUMED_SIZE
             else:
-                said += read(connection, xid, data, at + 12, stop)
+                reply_bytes += read(connection, xid, data, at + 12, stop)
             at = stop
-        connection.full = said >= MOST_ANSWERED
+        connection.full = reply_bytes >= MOST_ANSWERED
         if end - at >= 4 and not 8 <= (length := LENGTH.unpack_from(data, at)[0]) <= longest:
             connection.too_long = length if length > longest else 0
             connection.close()  # invalid length: close the connection without a reply

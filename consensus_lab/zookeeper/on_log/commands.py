@@ -76,23 +76,23 @@ class Sequence:
         """The command of the next entry. None for a duplicate, and for the log's own entries. Raises BrokenLog."""
         index, data = entry.index, entry.command
         if index != self.index + 1:
-            told = tr("the log delivers index {index}, but index {next} is next", index=index, next=self.index + 1)
-            raise BrokenLog(told)
+            problem = tr("the log delivers index {index}, but index {next} is next", index=index, next=self.index + 1)
+            raise BrokenLog(problem)
         if data is None:
             self._checksums.append(zlib.crc32(b"-", self._checksums[-1]))
             return None
         try:
             command = unpack(data)
         except (struct.error, TypeError, ValueError):
-            told = tr("the log delivers a command at index {index} that nobody has submitted", index=index)
-            raise BrokenLog(told) from None
+            problem = tr("the log delivers a command at index {index} that nobody has submitted", index=index)
+            raise BrokenLog(problem) from None
         if not 0 <= command.seen < index or self._checksums[command.seen] != command.checksum:
-            told = tr(
+            problem = tr(
                 "the log has delivered different commands at one index, at or before index {index}: the sender of a "
                 "later command was given another log than this server",
                 index=min(command.seen, index),
             )
-            raise BrokenLog(told)
+            raise BrokenLog(problem)
         self._checksums.append(zlib.crc32(data, self._checksums[-1]))
         if command.number <= self._numbers.get(command.origin, 0):
             return None

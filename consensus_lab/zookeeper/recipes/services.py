@@ -39,10 +39,10 @@ class Instance:
     async def register(self) -> None:
         """List it, for as long as this session lives. The nodes above it are created if they are missing."""
         self.id = own_name(self.zk, self.id)
-        told = {"name": self.name, "id": self.id, "address": self.address, "port": self.port, "serviceType": "DYNAMIC"}
+        entry = {"name": self.name, "id": self.id, "address": self.address, "port": self.port, "serviceType": "DYNAMIC"}
         node = f"{self.path}/{self.name}/{self.id}"
         try:
-            await create_once(self.zk, node, json.dumps(told).encode(), ephemeral=True, makepath=True)
+            await create_once(self.zk, node, json.dumps(entry).encode(), ephemeral=True, makepath=True)
         except BaseException:  # such as a time limit: the node may be created all the same
             if node != self._listed:
                 self.zk.in_background(delete_once(self.zk, node))

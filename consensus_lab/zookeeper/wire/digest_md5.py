@@ -63,25 +63,25 @@ class DigestMd5Client:
     """Proves to one server that it knows a password. `server` is the realm, and `nonce` a new random text."""
 
     def __init__(self, user: str, password: str, service: str, server: str, nonce: str) -> None:
-        self._said = {"username": user, "digest-uri": f"{service}/{server}", "nc": "00000001", "qop": "auth"}
+        self._fields = {"username": user, "digest-uri": f"{service}/{server}", "nc": "00000001", "qop": "auth"}
         self._nonce = nonce
         self._password = password
         self.complete = False
 
     def evaluate(self, token: bytes) -> bytes:
         """Answer a challenge, and then check the server's own proof. Raises SaslError."""
-        told, said = directives(token), self._said
-        if "nonce" in said:
-            if not compare_digest(told.get("rspauth", "").encode(), response(said, self._password, "").encode()):
+        challenge, fields = directives(token), self._fields
+        if "nonce" in fields:
+            if not compare_digest(challenge.get("rspauth", "").encode(), response(fields, self._password, "").encode()):
                 raise SaslError("the server does not know the password itself")
             self.complete = True
             return b""
-        if "nonce" not in told:
+        if "nonce" not in challenge:
             raise SaslError("the server's challenge has no nonce")
-        said |= {"realm": told.get("realm", ""), "nonce": told["nonce"], "cnonce": self._nonce}
-        said["response"] = response(said, self._password, "AUTHENTICATE")
+        fields |= {"realm": challenge.get("realm", ""), "nonce": challenge["nonce"], "cnonce": self._nonce}
+        fields["response"] = response(fields, self._password, "AUTHENTICATE")
         quoted = ("username", "realm", "nonce", "cnonce", "digest-uri")
-        parts = [f"{key}={quote(value) if key in quoted else value}" for key, value in said.items()]
+        parts = [f"{key}={quote(value) if key in quoted else value}" for key, value in fields.items()]
         return ",".join(["charset=utf-8", *parts]).encode()
 
 

@@ -92,19 +92,19 @@ class Twin:
         self.service.slow = True
 
     def digests(self) -> int:
-        """The sum of what the nodes say that their digests are, which must be so."""
+        """Check each node's digest, and return the sum."""
         nodes = dict(self.service.tree.walk())
         assert all(node.digest == node_digest(path or "/", node) for path, node in nodes.items())
         return sum(node.digest for node in nodes.values())
 
     def seen(self) -> list[Any]:
-        """What was said and logged by now, and what stands in the tree."""
+        """The replies and the log so far, and the contents of the tree."""
         tree, server = self.service.tree, self.service.server
         nodes = {path: (node.encoded_reply(), node.child_names(), tree.acls[node.acl]) for path, node in tree.walk()}
-        said = [client.frames() for client in self.clients]
+        replies = [client.frames() for client in self.clients]
         connections = [client.connection for client in self.clients]
         counted = [(one.sent, one.received, one.waiting, one.last, one.latency.count) for one in connections]
-        return [said, self.service.log, nodes, tree.digest, tree.data_size, server.latency.count, counted]
+        return [replies, self.service.log, nodes, tree.digest, tree.data_size, server.latency.count, counted]
 
 
 def set_data(path: str, data: bytes | None = b"x", version: int = -1) -> tuple[int, SetDataRequest]:

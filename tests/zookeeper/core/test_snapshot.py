@@ -85,15 +85,15 @@ def test_the_layout_is_that_of_apache() -> None:
 
 
 def test_the_digest_is_written_after_the_nodes() -> None:
-    told: list[str] = []
+    calls: list[str] = []
 
     def nodes() -> Iterator[Node]:
-        told.append("nodes")
+        calls.append("nodes")
         yield from ()
 
     def closing() -> Closing:
-        told.append("digest")
+        calls.append("digest")
         return None, None
 
     assert b"".join(chunks({}, {}, nodes(), closing))
-    assert told == ["nodes", "digest"]
+    assert calls == ["nodes", "digest"]

@@ -54,9 +54,9 @@ def test_damage_inside_a_whole_entry_is_an_error_and_no_end() -> None:
     bad[20] ^= 1
     reading = entries(HEADER + good + bytes(bad) + good)
     assert next(reading).body == BODY
-    with pytest.raises(LogError, match="checksum") as told:
+    with pytest.raises(LogError, match="checksum") as raised:
         next(reading)
-    assert told.value.offset == len(HEADER) + len(good)
+    assert raised.value.offset == len(HEADER) + len(good)
 
 
 @pytest.mark.parametrize("data", [b"", HEADER[:9], b"ZKSN" + HEADER[4:]])

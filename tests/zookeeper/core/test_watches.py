@@ -13,10 +13,10 @@ class Client:
     """A watcher that remembers what it was told."""
 
     def __init__(self) -> None:
-        self.told: list[tuple[EventType, str, int]] = []
+        self.events: list[tuple[EventType, str, int]] = []
 
     def notify(self, event: EventType, path: str, zxid: int, acl: AccessList | None) -> None:
-        self.told.append((event, path, zxid))
+        self.events.append((event, path, zxid))
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def test_a_standard_watch_fires_once(watches: WatchManager, client: Client) -> N
     watches.add("/a", client)
     fire(watches, CHANGED, "/a", 7)
     fire(watches, CHANGED, "/a", 8)
-    assert client.told == [(CHANGED, "/a", 7)]
+    assert client.events == [(CHANGED, "/a", 7)]
     assert not watches.by_path
 
 
@@ -46,7 +46,7 @@ def test_a_connection_has_at_most_one_standard_watch_for_each_path(watches: Watc
     watches.add("/a", client)
     assert len(watches) == 1
     fire(watches, CHANGED, "/a")
-    assert len(client.told) == 1
+    assert len(client.events) == 1
 
 
 def test_a_persistent_watch_stays(watches: WatchManager, client: Client) -> None:
@@ -54,27 +54,27 @@ def test_a_persistent_watch_stays(watches: WatchManager, client: Client) -> None
     fire(watches, CHANGED, "/a", 7)
     fire(watches, DELETED, "/a", 8)
     fire(watches, CREATED, "/a/b", 9)
-    assert client.told == [(CHANGED, "/a", 7), (DELETED, "/a", 8)]
+    assert client.events == [(CHANGED, "/a", 7), (DELETED, "/a", 8)]
 
 
 def test_a_recursive_watch_fires_for_the_node_and_all_its_descendants(watches: WatchManager, client: Client) -> None:
     watches.add("/a", client, Mode.RECURSIVE)
     for path in ("/a", "/a/b", "/a/b/c", "/ab", "/"):
         fire(watches, CREATED, path)
-    assert [path for _, path, _ in client.told] == ["/a", "/a/b", "/a/b/c"]
+    assert [path for _, path, _ in client.events] == ["/a", "/a/b", "/a/b/c"]
 
 
 def test_a_recursive_watch_of_the_root_gets_all_events(watches: WatchManager, client: Client) -> None:
     watches.add("/", client, Mode.RECURSIVE)
     fire(watches, CREATED, "/a/b")
-    assert len(client.told) == 1
+    assert len(client.events) == 1
 
 
 def test_modes_coexist_on_a_path_and_one_change_is_one_event(watches: WatchManager, client: Client) -> None:
     for mode in Mode:
         watches.add("/a", client, mode)
     fire(watches, CHANGED, "/a")
-    assert len(client.told) == 1
+    assert len(client.events) == 1
     assert not watches.watching("/a", client, Mode.STANDARD)
     assert watches.watching("/a", client, Mode.PERSISTENT)
     assert watches.watching("/a", client, Mode.RECURSIVE)
@@ -85,8 +85,8 @@ def test_a_watcher_gets_each_event_only_once(watches: WatchManager, client: Clie
     watches.add("/a", client)
     watches.add("/a", other)
     watches.trigger(DELETED, "/a", 7, None, told=[client])
-    assert client.told == []
-    assert other.told == [(DELETED, "/a", 7)]
+    assert client.events == []
+    assert other.events == [(DELETED, "/a", 7)]
 
 
 def test_one_mode_is_removed_and_the_others_stay(watches: WatchManager, client: Client) -> None:

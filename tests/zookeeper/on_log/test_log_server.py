@@ -170,12 +170,12 @@ def test_many_writes_go_in_several_commands_and_keep_their_order() -> None:
 
 
 @pytest.mark.parametrize(
-    ("entry", "told"),
+    ("entry", "problem"),
     [(Deliver(2, None), "index 1 is next"), (Deliver(1, b"own"), "nobody has submitted"), (Deliver(1, 7), "nobody")],
 )
-def test_a_gap_and_an_invented_command_are_noticed(entry: Deliver, told: str) -> None:
+def test_a_gap_and_an_invented_command_are_noticed(entry: Deliver, problem: str) -> None:
     one, *_ = three()
-    with pytest.raises(BrokenLog, match=told):
+    with pytest.raises(BrokenLog, match=problem):
         one.server.deliver(entry, one.now)
 
 

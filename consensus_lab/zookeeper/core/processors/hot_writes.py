@@ -115,8 +115,8 @@ class HotWrites:
             digest += node.write(content, zxid, number, now.wall, time)
             version, asked, pack = node.version, data[at + 12 : end - 4], _SET_DATA_TXN[end - at - 16]
             records.append(pack(client, xid, number, time, _SET_DATA, asked, version, VERSION, digest))
-            czxid, ctime, told, last = node.told or node.pack_told()
-            reply = _stat_reply(_REPLY_SIZE, xid, number, 0, czxid, number, ctime, time, version, told, size, last)
+            czxid, ctime, middle, last = node.told or node.pack_told()
+            reply = _stat_reply(_REPLY_SIZE, xid, number, 0, czxid, number, ctime, time, version, middle, size, last)
             writes.append((xid, zxid, path, content, version, reply, digest))
             at = end
         prep.zxid, changes.foreseen = zxid, digest
@@ -156,8 +156,8 @@ class HotWrites:
             digest += parent.adopt(zxid, number) + node.digest
             cversion, asked, pack = parent.cversion, data[at + 12 : end - 4], _CREATE_TXN[end - at - 16]
             records.append(pack(client, xid, number, time, kind, asked, False, cversion, VERSION, digest))
-            told = reply_to_create(type, xid, number, time, data[at + 12 : path_end], size) if answers else b""
-            writes.append((type, xid, zxid, above, path, node, cversion, told, digest))
+            reply = reply_to_create(type, xid, number, time, data[at + 12 : path_end], size) if answers else b""
+            writes.append((type, xid, zxid, above, path, node, cversion, reply, digest))
             at = end
         prep.zxid, changes.foreseen = zxid, digest
         self._sync.hold(records, connection, now, self._apply_create, writes)
@@ -186,5 +186,5 @@ class HotWrites:
 
 def reply_to_create(type: int, xid: int, zxid: bytes, time: bytes, path: bytes, size: int) -> bytes:
     """Encode the reply: the path from the request, and for a create2 the Stat of a node with `size` bytes."""
-    told = path if type == OpCode.create else path + _born_stat(zxid, zxid, time, time, size, zxid)
-    return _create_reply(HEADER_SIZE + len(told), xid, zxid) + told
+    body = path if type == OpCode.create else path + _born_stat(zxid, zxid, time, time, size, zxid)
+    return _create_reply(HEADER_SIZE + len(body), xid, zxid) + body

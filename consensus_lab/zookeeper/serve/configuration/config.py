@@ -127,14 +127,14 @@ def embedded_config(environment: Mapping[str, str]) -> Config:
     return replace(config, settings=replace(settings, data_dir=data, **defaults))
 
 
-def understand(given: Iterable[Property], told: Iterable[Property]) -> Config:
+def understand(given: Iterable[Property], from_flags: Iterable[Property]) -> Config:
     """Make the settings from a file's properties and the flags. A system property in the file wins, as with Apache."""
     values: dict[str, Any] = {}
     system: dict[str, str] = {}
     places: dict[str, str] = {}
     strangers = []
     remarks: list[str] = []
-    for item in sorted(told, key=lambda item: item.key not in OLDER_NAMES):
+    for item in sorted(from_flags, key=lambda item: item.key not in OLDER_NAMES):
         key = OLDER_NAMES.get(item.key, item.key)
         system[item.key] = item.value
         places[key] = item.where

@@ -27,27 +27,27 @@ PACKAGE = "org.apache.zookeeper.server.auth."
 
 def core_settings(config: Config) -> Settings:
     """Make the settings for `zookeeper.server`. Raises BadInput for an unknown provider."""
-    told = config.settings
+    settings = config.settings
     return Settings(
-        tick_time=told.tick_time,
-        min_session_timeout=told.timeouts[0],
-        max_session_timeout=told.timeouts[1],
-        longest_frame=told.max_buffer,
-        large_request_threshold=told.large_request_threshold,
-        large_requests_most=told.large_requests_most,
-        allow_sasl_failed=told.allow_sasl_failed,
+        tick_time=settings.tick_time,
+        min_session_timeout=settings.timeouts[0],
+        max_session_timeout=settings.timeouts[1],
+        longest_frame=settings.max_buffer,
+        large_request_threshold=settings.large_request_threshold,
+        large_requests_most=settings.large_requests_most,
+        allow_sasl_failed=settings.allow_sasl_failed,
         providers=providers(config),
         sasl=sasl(config),
-        skip_acl=told.skip_acl,
+        skip_acl=settings.skip_acl,
         enforced_schemes=enforced_schemes(config),
-        enforce_quota=told.enforce_quota,
-        extended_types=told.extended_types,
-        digest_enabled=told.digest_enabled,
-        reconfig_enabled=told.reconfig_enabled,
-        close_session_txn=told.close_session_txn,
-        container_check_interval=told.container_interval,
-        containers_per_minute=told.container_per_minute,
-        container_never_used=told.container_never_used,
+        enforce_quota=settings.enforce_quota,
+        extended_types=settings.extended_types,
+        digest_enabled=settings.digest_enabled,
+        reconfig_enabled=settings.reconfig_enabled,
+        close_session_txn=settings.close_session_txn,
+        container_check_interval=settings.container_interval,
+        containers_per_minute=settings.container_per_minute,
+        container_never_used=settings.container_never_used,
     )
 
 
@@ -57,12 +57,12 @@ def enforced_schemes(config: Config) -> frozenset[str]:
     If SASL is required, no other scheme is accepted: every client can invent a digest user.
     (AuthenticationHelper.java.)
     """
-    told = config.settings
+    settings = config.settings
     schemes: tuple[str, ...]
-    if told.require_sasl:
+    if settings.require_sasl:
         key, schemes = "sessionRequireClientSASLAuth", ("sasl",)
-    elif told.enforce_auth:
-        key, schemes = "enforce.auth.schemes", told.enforce_auth_schemes
+    elif settings.enforce_auth:
+        key, schemes = "enforce.auth.schemes", settings.enforce_auth_schemes
     else:
         return frozenset()
     place = config.place(f"zookeeper.{key}") or config.place("zookeeper.enforce.auth.enabled")

@@ -70,14 +70,14 @@ def _snapshot(data: bytes) -> Iterator[Piece]:
     reader = SnapshotReader(data)
     yield Piece(0, data[: len(snapshot.HEADER)], tr("a snapshot, format 2"))
     for id, timeout in reader.sessions.items():
-        told = tr("session {id}, with a timeout of {timeout} ms", id=hexadecimal(id), timeout=timeout)
-        yield Piece(reader.at, b"", told)
+        text = tr("session {id}, with a timeout of {timeout} ms", id=hexadecimal(id), timeout=timeout)
+        yield Piece(reader.at, b"", text)
     at = reader.at
     for node in reader.nodes():
         who = rights(reader.lists.get(node.acl)) if node.acl != -1 else ""
         owner = type_of(node.stat.ephemeral_owner, extended=True)
         session = hexadecimal(node.stat.ephemeral_owner)
-        told = tr(
+        text = tr(
             "{kind} {path}{owner} with {data}{rights}, version {version}, written {time} by zxid {zxid}",
             kind=_kind(owner),
             path=node.path or "/",
@@ -88,7 +88,7 @@ def _snapshot(data: bytes) -> Iterator[Piece]:
             time=moment(node.stat.mtime),
             zxid=hexadecimal(node.stat.mzxid),
         )
-        yield Piece(at, data[at : reader.at], told)
+        yield Piece(at, data[at : reader.at], text)
         at = reader.at
     digest, last = reader.finish()
     if digest is not None:

@@ -47,14 +47,14 @@ def transaction(logged: LoggedTxn) -> str:
     """
     header, txn, digest = logged
     who = tr("session {id}", id=hexadecimal(header.client_id)) if header.client_id else tr("the server")
-    told = tr(
+    text = tr(
         "zxid {zxid}, {time}, {who}: {deed}",
         zxid=hexadecimal(header.zxid),
         time=moment(header.time),
         who=who,
         deed=deed(txn, header.type),
     )
-    return told + (tr(" (digest {digest})", digest=hexadecimal(digest.tree_digest)) if digest else "")
+    return text + (tr(" (digest {digest})", digest=hexadecimal(digest.tree_digest)) if digest else "")
 
 
 def deed(txn: Any, type: int) -> str:

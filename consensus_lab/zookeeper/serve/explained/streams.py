@@ -77,14 +77,14 @@ def _greeting(body: bytes) -> str:
     session = tr("a new session")
     if request.session_id:
         session = tr("its old session {id}", id=hexadecimal(request.session_id))
-    told = tr(
+    text = tr(
         "greeting: the client asks for {session}, with a timeout of {timeout} ms",
         session=session,
         timeout=request.timeout,
     )
     if request.last_zxid_seen:
-        told += tr("; it has seen zxid {zxid}", zxid=hexadecimal(request.last_zxid_seen))
-    return told + (tr(", in the form of clients before 3.5") if old else "")
+        text += tr("; it has seen zxid {zxid}", zxid=hexadecimal(request.last_zxid_seen))
+    return text + (tr(", in the form of clients before 3.5") if old else "")
 
 
 def _welcome(body: bytes) -> str:
@@ -113,8 +113,8 @@ def _request(body: bytes, asked: Asked) -> str:
 def _answer(frame: bytes, asked: Asked) -> str:
     _, xid, zxid, error = REPLY.unpack_from(frame)
     if xid == NOTIFICATION_XID:
-        told = decode(WatcherEvent, frame, REPLY.size)
-        return tr("event: {change}", change=tr(CHANGES[EVENT_TYPES[told.type]], path=told.path))
+        event = decode(WatcherEvent, frame, REPLY.size)
+        return tr("event: {change}", change=tr(CHANGES[EVENT_TYPES[event.type]], path=event.path))
     number = tr("answer to request {xid}", xid=xid)
     if xid in WITHOUT_NUMBER:
         number = tr("answer to the {request}", request=tr(WITHOUT_NUMBER[xid]))

@@ -117,7 +117,7 @@ def _badge(peer: Any) -> Chip:
     zxid = brief(peer.history.last_processed)
     if peer.state is State.LEADING:
         return Chip(tr("★ leads, at {zxid}", zxid=zxid), tone_number(peer.current_epoch), "solid")
-    said = (
+    text = (
         tr("follows, at {zxid}", zxid=zxid) if peer.state is State.FOLLOWING else tr("observes, at {zxid}", zxid=zxid)
     )
-    return Chip(said, tone_number(peer.current_epoch))
+    return Chip(text, tone_number(peer.current_epoch))

@@ -26,8 +26,8 @@ SECURE, SSL = "zookeeper.client.secure", "zookeeper.ssl."
 
 def client_settings(environment: Mapping[str, str], file: Path | None = None) -> dict[str, Property]:
     """Return the properties of a client by their names. Those of the file count more. Raises BadInput."""
-    told = " ".join(environment.get(name, "") for name in FLAGS)
-    return {found.key: found for found in [*flags(told), *(read_properties(file) if file else ())]}
+    command_line = " ".join(environment.get(name, "") for name in FLAGS)
+    return {found.key: found for found in [*flags(command_line), *(read_properties(file) if file else ())]}
 
 
 def sasl_options(settings: Mapping[str, Property]) -> dict[str, str] | None:

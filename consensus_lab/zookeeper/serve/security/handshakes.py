@@ -47,8 +47,8 @@ class Handshakes:
 
 def reason_of(error: OSError) -> str:
     """Return OpenSSL's message without its source lines, such as "self-signed certificate"."""
-    told = getattr(error, "verify_message", "") or getattr(error, "reason", None) or error
-    return str(told).lower().replace("_", " ")
+    reason = getattr(error, "verify_message", "") or getattr(error, "reason", None) or error
+    return str(reason).lower().replace("_", " ")
 
 
 def tell_refusal(error: OSError) -> None:

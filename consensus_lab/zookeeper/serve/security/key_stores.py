@@ -57,10 +57,10 @@ class Store:
         self._use(lambda: context.load_verify_locations(cadata=b"".join(trusted)))
 
     def _type(self) -> str:
-        told = (self.type or self.path.suffix.lstrip(".")).upper()
-        if told not in TYPES:
-            raise StoreError(f"{self.place} is {told or 'of unknown type'}; allowed: PEM, JKS or PKCS12")
-        return TYPES[told]
+        name = (self.type or self.path.suffix.lstrip(".")).upper()
+        if name not in TYPES:
+            raise StoreError(f"{self.place} is {name or 'of unknown type'}; allowed: PEM, JKS or PKCS12")
+        return TYPES[name]
 
     @contextmanager
     def _pem_file(self) -> Iterator[Path]:

@@ -35,25 +35,25 @@ class DigestMd5:
             return f'realm="{self._realm}",nonce="{self._nonce}",charset=utf-8,algorithm=md5-sess'.encode()
         if self.authorization_id is not None:
             raise SaslError("the client is already authenticated")
-        said = directives(token)
-        self._check(said)
-        password = self._users.get(said["username"])
+        fields = directives(token)
+        self._check(fields)
+        password = self._users.get(fields["username"])
         if password is None:
-            raise SaslError(f"there is no user {said['username']!r}")
-        if not compare_digest(said["response"].encode(), response(said, password, "AUTHENTICATE").encode()):
-            raise SaslError(f"wrong password for {said['username']!r}")
-        self.authorization_id = said.get("authzid") or said["username"]
-        return f"rspauth={response(said, password, '')}".encode()
+            raise SaslError(f"there is no user {fields['username']!r}")
+        if not compare_digest(fields["response"].encode(), response(fields, password, "AUTHENTICATE").encode()):
+            raise SaslError(f"wrong password for {fields['username']!r}")
+        self.authorization_id = fields.get("authzid") or fields["username"]
+        return f"rspauth={response(fields, password, '')}".encode()
 
-    def _check(self, said: Mapping[str, str]) -> None:
-        missing = [name for name in NEEDED if name not in said]
+    def _check(self, fields: Mapping[str, str]) -> None:
+        missing = [name for name in NEEDED if name not in fields]
         if missing:
             raise SaslError(f"the response has no {', '.join(missing)}")
-        if said["nonce"] != self._nonce or said["nc"] != "00000001":
+        if fields["nonce"] != self._nonce or fields["nc"] != "00000001":
             raise SaslError("the response belongs to another challenge")
-        if said.get("realm", "") not in ("", self._realm):
-            raise SaslError(f"the response is for the realm {said['realm']!r}, not {self._realm!r}")
-        if said.get("qop", "auth") != "auth":
+        if fields.get("realm", "") not in ("", self._realm):
+            raise SaslError(f"the response is for the realm {fields['realm']!r}, not {self._realm!r}")
+        if fields.get("qop", "auth") != "auth":
             raise SaslError("the client asks for message protection, which is not supported; use TLS")
-        if said.get("authzid", said["username"]) != said["username"]:
+        if fields.get("authzid", fields["username"]) != fields["username"]:
             raise SaslError("a user may not act as another user")

@@ -82,61 +82,61 @@ def server_context(config: Config) -> ssl.SSLContext:
 
     With client.certReload=true, each handshake uses the current contents of the stores.
     """
-    told = with_clients(config.settings)
+    tls = with_clients(config.settings)
     if config.settings.tls_provider != "x509":
         raise unsupported(config, "ssl.authProvider", "only x509 can identify the clients here")
     if config.settings.verify_clients:
         raise unsupported(config, "ssl.clientHostnameVerification", "clients are not compared with their certificates")
-    return accepting_context(config, told, reload=config.settings.certificate_reload)
+    return accepting_context(config, tls, reload=config.settings.certificate_reload)
 
 
-def accepting_context(config: Config, told: TlsSettings, *, reload: bool) -> ssl.SSLContext:
+def accepting_context(config: Config, tls: TlsSettings, *, reload: bool) -> ssl.SSLContext:
     """Make a context for a port. With `reload` each handshake uses the current stores. Raises StoreError."""
-    context = new_context(config, told)
+    context = new_context(config, tls)
     if reload:
-        newest = NewestContext(context, told, lambda: new_context(config, told))
+        newest = NewestContext(context, tls, lambda: new_context(config, tls))
         context.sni_callback = newest.use
     return context
 
 
-def new_context(config: Config, told: TlsSettings, *, calling: bool = False) -> ssl.SSLContext:
+def new_context(config: Config, tls: TlsSettings, *, calling: bool = False) -> ssl.SSLContext:
     """Make a context from the current contents of the stores: for a port, or for calling one. Raises StoreError.
 
     Without a trust store no certificate is trusted, so a client that must send one is refused, as by Apache's server.
     Trusting this machine's certificate authorities would accept everyone who has bought a certificate.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT if calling else ssl.PROTOCOL_TLS_SERVER)
-    if told.context_supplier:
-        raise unsupported(config, f"{told.prefix}context.supplier.class", "this server cannot load a Java class")
+    if tls.context_supplier:
+        raise unsupported(config, f"{tls.prefix}context.supplier.class", "this server cannot load a Java class")
     context.check_hostname = False  # `serve.quorum.identity` does that for both ends of a connection
-    key_store_of(config, told).add_key_to(context)
-    context.verify_mode = ssl.CERT_REQUIRED if calling else CLIENT_AUTH[told.client_auth]
-    if told.trust_store is not None:
-        trust_store_of(config, told, told.trust_store).add_trust_to(context)
+    key_store_of(config, tls).add_key_to(context)
+    context.verify_mode = ssl.CERT_REQUIRED if calling else CLIENT_AUTH[tls.client_auth]
+    if tls.trust_store is not None:
+        trust_store_of(config, tls, tls.trust_store).add_trust_to(context)
     elif context.verify_mode != ssl.CERT_NONE:
-        LOG.warning("TLS: %strustStore.location is not set, so no certificate is trusted", told.prefix)
+        LOG.warning("TLS: %strustStore.location is not set, so no certificate is trusted", tls.prefix)
     if context.verify_mode != ssl.CERT_NONE:
-        check_revocation(context, config, told)
-    choose_versions(context, config, told)
-    choose_ciphers(context, config, told)
+        check_revocation(context, config, tls)
+    choose_versions(context, config, tls)
+    choose_ciphers(context, config, tls)
     return context
 
 
-def check_revocation(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+def check_revocation(context: ssl.SSLContext, config: Config, tls: TlsSettings) -> None:
     """With ssl.crl=true, refuse certificates that their authority has revoked. Raises StoreError.
 
     Apache's server downloads the lists from the addresses in the certificates. OpenSSL downloads nothing, so the lists
     must be in the trust store, which must be a PEM file. Java ignores them there.
     """
-    if told.check_ocsp:
-        reason = f"this server cannot ask an OCSP server; {told.prefix}crl=true checks revocation lists"
-        raise unsupported(config, f"{told.prefix}ocsp", reason)
-    if not told.check_crl:
+    if tls.check_ocsp:
+        reason = f"this server cannot ask an OCSP server; {tls.prefix}crl=true checks revocation lists"
+        raise unsupported(config, f"{tls.prefix}ocsp", reason)
+    if not tls.check_crl:
         return
     if not context.cert_store_stats()["crl"]:
-        place = config.place(f"zookeeper.{told.prefix}crl")
+        place = config.place(f"zookeeper.{tls.prefix}crl")
         raise StoreError(
-            f"{place}{told.prefix}crl is true, but {told.prefix}trustStore.location has no revocation list; append the "
+            f"{place}{tls.prefix}crl is true, but {tls.prefix}trustStore.location has no revocation list; append the "
             "list of each authority to that file, in PEM (BEGIN X509 CRL)"
         )
     context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN
@@ -153,9 +153,9 @@ class NewestContext:
     If a store cannot be read, the last valid context stays in use.
     """
 
-    def __init__(self, context: ssl.SSLContext, told: TlsSettings, make: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, context: ssl.SSLContext, tls: TlsSettings, make: Callable[[], ssl.SSLContext]) -> None:
         self._make = make
-        self._stores = told.key_store, told.trust_store
+        self._stores = tls.key_store, tls.trust_store
         self._context = context
         self._seen = self._changed_at()
 
@@ -188,75 +188,75 @@ class NewestContext:
         return found
 
 
-def key_store_of(config: Config, told: TlsSettings) -> Store:
+def key_store_of(config: Config, tls: TlsSettings) -> Store:
     """The store with the server's own certificate. Raises StoreError if it is not set."""
-    if told.key_store is None:
-        place = next(filter(None, map(config.place, told.switches)), "")
+    if tls.key_store is None:
+        place = next(filter(None, map(config.place, tls.switches)), "")
         raise StoreError(
-            f"{place}TLS is on, but {told.prefix}keyStore.location is not set; "
+            f"{place}TLS is on, but {tls.prefix}keyStore.location is not set; "
             "it names the file with the certificate and key"
         )
-    place = place_of(config, told, "keyStore", told.key_store)
-    password = password_of(config, told, "keyStore", told.key_store_password, told.key_store_password_path)
-    return Store(told.key_store, told.key_store_type, password, place)
+    place = place_of(config, tls, "keyStore", tls.key_store)
+    password = password_of(config, tls, "keyStore", tls.key_store_password, tls.key_store_password_path)
+    return Store(tls.key_store, tls.key_store_type, password, place)
 
 
-def trust_store_of(config: Config, told: TlsSettings, path: Path) -> Store:
+def trust_store_of(config: Config, tls: TlsSettings, path: Path) -> Store:
     """The store with the certificates that sign those of others. Raises StoreError."""
-    password = password_of(config, told, "trustStore", told.trust_store_password, told.trust_store_password_path)
-    return Store(path, told.trust_store_type, password, place_of(config, told, "trustStore", path))
+    password = password_of(config, tls, "trustStore", tls.trust_store_password, tls.trust_store_password_path)
+    return Store(path, tls.trust_store_type, password, place_of(config, tls, "trustStore", path))
 
 
-def place_of(config: Config, told: TlsSettings, name: str, path: Path) -> str:
+def place_of(config: Config, tls: TlsSettings, name: str, path: Path) -> str:
     """The beginning of an error message about a store."""
-    key = f"{told.prefix}{name}.location"
+    key = f"{tls.prefix}{name}.location"
     return f"{config.place(f'zookeeper.{key}')}{key}: {path}"
 
 
-def password_of(config: Config, told: TlsSettings, name: str, password: str, path: Path | None) -> str:
+def password_of(config: Config, tls: TlsSettings, name: str, password: str, path: Path | None) -> str:
     """A store's password, read from the password file if one is set. A line end at the end of the file is removed."""
     if path is None:
         return password
     try:
         return text_of(path.read_bytes()).removesuffix("\n").removesuffix("\r")
     except OSError as error:
-        place = config.place(f"zookeeper.{told.prefix}{name}.passwordPath")
+        place = config.place(f"zookeeper.{tls.prefix}{name}.passwordPath")
         raise StoreError(f"{place}{path}: the password cannot be read: {error.strerror}") from error
 
 
-def choose_versions(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+def choose_versions(context: ssl.SSLContext, config: Config, tls: TlsSettings) -> None:
     """Set the TLS versions: by default 1.2 and 1.3. Older ones are refused."""
-    wished = told.tls_protocols or ((told.tls_protocol,) if told.tls_protocol else tuple(VERSIONS))
+    wished = tls.tls_protocols or ((tls.tls_protocol,) if tls.tls_protocol else tuple(VERSIONS))
     chosen = [VERSIONS[name] for name in wished if name in VERSIONS]
     if not chosen:
-        key = f"{told.prefix}enabledProtocols"
-        place = config.place(f"zookeeper.{key}") or config.place(f"zookeeper.{told.prefix}protocol")
+        key = f"{tls.prefix}enabledProtocols"
+        place = config.place(f"zookeeper.{key}") or config.place(f"zookeeper.{tls.prefix}protocol")
         raise StoreError(f"{place}{key} is {','.join(wished)!r}; allowed: {' and '.join(VERSIONS)}")
     context.minimum_version, context.maximum_version = min(chosen), max(chosen)
 
 
-def choose_ciphers(context: ssl.SSLContext, config: Config, told: TlsSettings) -> None:
+def choose_ciphers(context: ssl.SSLContext, config: Config, tls: TlsSettings) -> None:
     """Set the cipher suites of TLS 1.2, by Java's or OpenSSL's names. OpenSSL chooses those of TLS 1.3.
 
     A version of TLS without a suite is switched off, as in Java.
     """
-    suites = [openssl_name(suite) for suite in told.cipher_suites]
+    suites = [openssl_name(suite) for suite in tls.cipher_suites]
     older = [suite for suite in suites if not suite.startswith("TLS_")]
     if suites and not older:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
     if suites == older and suites:
         context.maximum_version = ssl.TLSVersion.TLSv1_2
     if context.minimum_version > context.maximum_version:
-        place = config.place(f"zookeeper.{told.prefix}ciphersuites")
-        raise StoreError(f"{place}{told.prefix}ciphersuites has no suite for the enabled versions of TLS")
+        place = config.place(f"zookeeper.{tls.prefix}ciphersuites")
+        raise StoreError(f"{place}{tls.prefix}ciphersuites has no suite for the enabled versions of TLS")
     if not older:
         return
     try:
         context.set_ciphers(":".join(older))
     except ssl.SSLError as error:
-        key = f"{told.prefix}ciphersuites"
+        key = f"{tls.prefix}ciphersuites"
         place = config.place(f"zookeeper.{key}")
-        raise StoreError(f"{place}{key} has no known cipher suite: {', '.join(told.cipher_suites)}") from error
+        raise StoreError(f"{place}{key} has no known cipher suite: {', '.join(tls.cipher_suites)}") from error
 
 
 def openssl_name(suite: str) -> str:
