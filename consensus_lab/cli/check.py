@@ -160,8 +160,8 @@ def command(target: str, parameters: str, coverage: bool, **options: Any) -> Non
     click.echo(rest)
     if verdict.story:
         click.echo(in_few_lines(verdict.story) if verdict.story.cast.service else in_clauses(verdict.story.told()))
-        for told in compared(verdict.story):
-            click.echo(told)
+        for comparison in compared(verdict.story):
+            click.echo(comparison)
     if reached is not None:
         print_coverage(reached)
     sys.exit(EXIT_CODES[verdict.ruling])

@@ -62,8 +62,8 @@ def show(findings: Iterable[Finding], *, err: bool = False) -> None:
 
 def in_words(what: str) -> str:
     """A finding in the reader's language. What stands after a colon is code: ``uses asyncio: asyncio.sleep``."""
-    told, colon, code = what.partition(": ")
-    return f"{translated(told)}{colon}{code}" if translated(what) == what else translated(what)
+    problem, colon, code = what.partition(": ")
+    return f"{translated(problem)}{colon}{code}" if translated(what) == what else translated(what)
 
 
 def refuse_nondeterministic(target: str) -> None:

@@ -60,11 +60,11 @@ def captions_of(replayed: Replayed) -> dict[int, list[str]]:
         same = record.lines.index(replayed.changed)
     holds = not any(replayed.violations())
 
-    def told(at: int, sentence: str) -> str:
+    def caption(at: int, sentence: str) -> str:
         stale = at >= same or (holds and ": refuted, " in sentence)
         return tr("As recorded: {sentence}", sentence=translated(sentence)) if stale else sentence
 
-    return {at: [told(at, sentence) for sentence in sentences] for at, sentences in record.captions.items()}
+    return {at: [caption(at, sentence) for sentence in sentences] for at, sentences in record.captions.items()}
 
 
 def recorded(target: str) -> tuple[Record, Cast, str | None]:

@@ -48,8 +48,8 @@ def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[
     for address in world.cast.addresses if world.cast.service is None else ():
         decided = list(dict.fromkeys(render(d.value) for d in world.decisions if d.node == address))
         condition = "" if world.machines[address].up else f"  ({tr('down')})"
-        said = tr("decided {values}", values=tr(", then ").join(decided)) if decided else tr("undecided")
-        click.echo(f"  {address}{' ' * (12 - columns(address))} {said}{condition}")
+        outcome = tr("decided {values}", values=tr(", then ").join(decided)) if decided else tr("undecided")
+        click.echo(f"  {address}{' ' * (12 - columns(address))} {outcome}{condition}")
     click.echo()
     refuted: dict[str, str] = {}
     for violation in violations:
@@ -68,12 +68,12 @@ def _print_answers(world: World, service: Service, steps: Sequence[WorldStep]) -
     asked = [(step.choice.to, step.choice.request) for step in steps if isinstance(step.choice, Submit)]
     waiting = service.waiting(world, asked)
     for me, machine in world.machines.items():
-        answers = dict.fromkeys(said.value for said in world.decisions if said.node == me and service.is_answer(said))
-        told = [service.say(answer) for answer in answers]
-        told += [tr("waits for {request}", request=service.say(request)) for node, request in waiting if node == me]
-        told += [] if machine.up else [f"({tr('down')})"]
-        if told:
-            click.echo(f"  {me}{' ' * (12 - columns(me))} {tr('; ').join(told)}")
+        answers = dict.fromkeys(each.value for each in world.decisions if each.node == me and service.is_answer(each))
+        clauses = [service.say(answer) for answer in answers]
+        clauses += [tr("waits for {request}", request=service.say(request)) for node, request in waiting if node == me]
+        clauses += [] if machine.up else [f"({tr('down')})"]
+        if clauses:
+            click.echo(f"  {me}{' ' * (12 - columns(me))} {tr('; ').join(clauses)}")
 
 
 def list_violations(violations: Iterable[tuple[int, object]]) -> str:

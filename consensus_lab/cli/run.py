@@ -101,19 +101,19 @@ def command(
     A simulated run judges every invariant after every step. With --on tcp they are judged once, at the end, and those
     that need more than decisions and journals are not judged. The last lines name them; the exit code can still be 0.
     """
-    loaded = scenario_of(scenario)
-    resized = loaded if nodes is None else replace(loaded, cast=with_nodes(loaded.cast, nodes))
+    original = scenario_of(scenario)
+    resized = original if nodes is None else replace(original, cast=with_nodes(original.cast, nodes))
     if bus == "tcp":
         if trace_file or json_file or picker or coverage or rounds or seed is not None or steps is not None:
             raise click.UsageError(ONLY_SIMULATED)
-        run_on_tcp(loaded, resized)
+        run_on_tcp(original, resized)
         return
     if trace_file:
         refuse_unrepeatable(resized.cast)
     played = under_the_adversary(resized, steps or PICKED) if picker else resized
     performance, interrupted = perform(played, seed, steps or MOST_STEPS)
-    refuse_other_size(loaded, performance)
-    click.secho(f"{loaded.name}: {translated(loaded.title)}\n", bold=True)
+    refuse_other_size(original, performance)
+    click.secho(f"{original.name}: {translated(original.title)}\n", bold=True)
     if not quiet:
         print_run(performance, rounds)
     write_outputs(performance, trace_file, json_file)

@@ -33,7 +33,7 @@ def command(protocol: str | None, as_json: bool) -> None:
     if protocol is not None:
         catalogue.protocol(protocol)  # raises BadInput for an unknown name
     names = [name for name in catalogue.scenario_files() if protocol is None or name.startswith(f"{protocol}/")]
-    loaded = [load_scenario(name) for name in names] or list(scenarios_beside(str(protocol)))
+    listed = [load_scenario(name) for name in names] or list(scenarios_beside(str(protocol)))
     if as_json:
         rows = [
             {
@@ -44,14 +44,14 @@ def command(protocol: str | None, as_json: bool) -> None:
                 "cast": dict(cast_words(s.cast.parameters)),
                 "file": str(s.path),
             }
-            for s in loaded
+            for s in listed
         ]
         click.echo(json.dumps(rows, indent=2, ensure_ascii=False))
         return
-    if not loaded:
+    if not listed:
         click.echo(f"{protocol} has no scenarios yet; 'consensus-lab run {protocol}' runs it without one")
-    width = max((len(scenario.name) for scenario in loaded), default=0)
-    for scenario in loaded:
+    width = max((len(scenario.name) for scenario in listed), default=0)
+    for scenario in listed:
         click.echo(f"{scenario.name:<{width}}  {translated(scenario.title)}")
 
 

@@ -38,12 +38,12 @@ MOST_REQUESTS = 4
 def requests_for(world: World, story: Sequence[WorldStep], taken: Sequence[WorldStep], words: Any) -> list[Submit]:
     """Node by node: the story's requests that are not among the steps taken, and then fresh ones."""
     made = [step.choice for step in taken if isinstance(step.choice, Submit)]
-    told = [step.choice for step in story if isinstance(step.choice, Submit)]
-    left = list(told)
+    scripted = [step.choice for step in story if isinstance(step.choice, Submit)]
+    left = list(scripted)
     for each in made:
         if each in left:
             left.remove(each)
-    numbered = [each.request for each in (*told, *made) if {"cxid", "operation"} <= set(dir(each.request))]
+    numbered = [each.request for each in (*scripted, *made) if {"cxid", "operation"} <= set(dir(each.request))]
     found: list[Submit] = []
     for address in world.processes:
         own = [each for each in left if each.to == address][:MOST_REQUESTS]

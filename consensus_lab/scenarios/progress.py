@@ -86,8 +86,8 @@ def meetings(world: World) -> Iterator[str]:
     for (one, first), (other, second) in combinations(complete, 2):
         if one != other:
             common = sorted(first & second)
-            said = "{one} and {other} meet in {nodes}" if common else "{one} and {other} do not meet"
-            yield tr(said, one=one, other=other, nodes=listed(common) if common else "")
+            template = "{one} and {other} meet in {nodes}" if common else "{one} and {other} do not meet"
+            yield tr(template, one=one, other=other, nodes=listed(common) if common else "")
 
 
 def reaches(world: World, node: Address, other: Address) -> bool:

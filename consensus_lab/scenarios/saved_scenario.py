@@ -72,7 +72,7 @@ def _lines(
     yield f"invariants: {', '.join(claim.name for claim in start.cast.invariants) or 'all'}"
     yield ""
     for number in range(len(steps) + 1):
-        yield from (f"> {' '.join(told.split())}" for told in narration.get(number, ()))
+        yield from (f"> {' '.join(sentence.split())}" for sentence in narration.get(number, ()))
         yield from (str(step.choice) for step in steps[number : number + 1])
     yield from _expectations(start.cast, steps[-1].world if steps else start)
 

@@ -83,7 +83,7 @@ class Scenario:
         try:
             self.script(stage)
         except (Exception, SystemExit) as wrong:
-            return self._performed(stage, self._told(wrong), wrong)
+            return self._performed(stage, self._describe_error(wrong), wrong)
         except KeyboardInterrupt as stop:
             raise Interrupted(doing(stop, len(stage.steps)), self._performed(stage)) from None
         return self._performed(stage)
@@ -104,7 +104,7 @@ class Scenario:
             stage.highlighted,
         )
 
-    def _told(self, wrong: BaseException) -> str:
+    def _describe_error(self, wrong: BaseException) -> str:
         """The error as a sentence, with the file and line of the scenario."""
         sentence = str(wrong) if isinstance(wrong, SPOKEN) else f"{type(wrong).__name__}: {wrong}"
         line = "" if self.path is None or isinstance(wrong, ScriptError) else line_of(wrong, self.path)
@@ -182,8 +182,8 @@ def load_scenario(name: str) -> Scenario:
     path = scenario_path(file)
     if path.suffix.lower() == ".trace":
         raise BadInput(f"{name} is a trace: 'consensus-lab replay' follows it, and 'consensus-lab play' shows it")
-    loaded = _from_module(path, wanted) if path.suffix.lower() == ".py" else _from_text(path)
-    return replace(loaded, name=f"{loaded.cast.protocol}/{scenario_name(path)}", path=path)
+    scenario = _from_module(path, wanted) if path.suffix.lower() == ".py" else _from_text(path)
+    return replace(scenario, name=f"{scenario.cast.protocol}/{scenario_name(path)}", path=path)
 
 
 def scenarios_in(module: ModuleType) -> dict[str, Scenario]:

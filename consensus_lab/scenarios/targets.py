@@ -33,10 +33,9 @@ from consensus_lab.scenarios.catalogue import (
 )
 from consensus_lab.scenarios.free_run import free_run
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
-from consensus_lab.scenarios.roles import Playing as Playing
+from consensus_lab.scenarios.roles import Playing
 from consensus_lab.scenarios.roles import has_cast as has_cast
 from consensus_lab.scenarios.roles import part_of as part_of
-from consensus_lab.scenarios.roles import roles as roles
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in
@@ -54,10 +53,10 @@ def cast_of(target: str, parameters: Parameters = (), *, search: bool = False) -
     Raises BadInput with a sentence when there is no such thing, or when the parameters do not fit.
     """
     given = tuple(parameters)
-    playing = playing_in(target)
+    playing = protocol_and_role(target)
     if playing is not None:
         name, own = playing
-        return make_cast(name, loaded(name, (*given, *own), search=search))
+        return make_cast(name, with_defaults(name, (*given, *own), search=search))
     if given:
         raise BadInput(
             f"{target} has its own cast; parameters are for {', '.join(protocols())}, FILE.py or FILE.py:CLASS"
@@ -73,10 +72,10 @@ def scenario_of(target: str) -> Scenario:
 
     Raises BadInput. A protocol of the course has many scenarios, so one of them must be named.
     """
-    playing = None if target in protocols() else playing_in(target)
+    playing = None if target in protocols() else protocol_and_role(target)
     if playing is not None:
         name, own = playing
-        return free_run(target, make_cast(name, loaded(name, own)))
+        return free_run(target, make_cast(name, with_defaults(name, own)))
     return recorded_scenario(Path(target)) if is_trace(target) else load_scenario(target)
 
 
@@ -91,14 +90,14 @@ def told_by(target: str) -> tuple[Cast, WorldTrace, str | None]:
 
 def refuse_unknown(target: str) -> None:
     """Raise BadInput for a target that is neither a protocol, a class, a scenario nor a trace."""
-    if target in protocols() or (playing_in(target) is None and not is_trace(target)):
+    if target in protocols() or (protocol_and_role(target) is None and not is_trace(target)):
         scenario_path(target.rpartition(":")[0] if ".py:" in target else target)
 
 
 # -- protocols and the classes that play in them ----------------------------------------------------------------------
 
 
-def playing_in(target: str) -> Playing | None:
+def protocol_and_role(target: str) -> Playing | None:
     """The protocol of a target, and the user's class in its cast. None for a scenario.
 
     Raises BadInput for a class that no protocol uses, and for a file that does not run.
@@ -169,10 +168,12 @@ def plays(kind: type) -> bool:
     return True
 
 
-def loaded(name: str, parameters: Iterable[tuple[str, str]], *, search: bool = False) -> Iterator[tuple[str, str]]:
-    """These parameters, and those of the protocol's LOAD, and of its SEARCH if asked, that they leave open."""
+def with_defaults(
+    name: str, parameters: Iterable[tuple[str, str]], *, search: bool = False
+) -> Iterator[tuple[str, str]]:
+    """The given parameters, with defaults from the protocol's LOAD and, if `search`, from its SEARCH."""
     module = protocol(name)
     usual = (*getattr(module, "LOAD", ()), *(getattr(module, "SEARCH", ()) if search else ()))
-    said = dict(parameters := tuple(parameters))
+    given = dict(parameters := tuple(parameters))
     yield from parameters
-    yield from ((word, text) for word, text in usual if word not in said)
+    yield from ((word, text) for word, text in usual if word not in given)

@@ -44,7 +44,7 @@ class CurrentSource(SourceFileLoader):
 
 
 @dataclass
-class Loaded:
+class UserModule:
     """A module of the user's. `files`: the text of its file and of every file of the user's that it imported."""
 
     module: ModuleType
@@ -62,33 +62,33 @@ class UserModules(Loader):
     """
 
     def __init__(self) -> None:
-        self._loaded: dict[Path, Loaded] = {}
-        self._running: list[tuple[Path, Loaded]] = []  # files that are being run: one imports the next
+        self._loaded: dict[Path, UserModule] = {}
+        self._running: list[tuple[Path, UserModule]] = []  # files that are being run: one imports the next
         self._imported: dict[str, ModuleType] = {}  # by the names under which files import each other
         self._folders: list[Path] = []  # the latest first
         self._numbers = itertools.count(1)
 
-    def load(self, path: Path) -> Loaded:
+    def load(self, path: Path) -> UserModule:
         """Run this file, unless it was run as it is now. Raises BadInput if it is missing or does not run."""
         file = Path(os.path.abspath(path))
-        known = next((loaded for running, loaded in self._running if running == file), self._loaded.get(file))
+        known = next((user_module for running, user_module in self._running if running == file), self._loaded.get(file))
         if known is None or not known.is_current:
             known = self._run(path, file)
         if self._running:
             self._running[-1][1].files.update(known.files)
         return known
 
-    def _run(self, path: Path, file: Path) -> Loaded:
+    def _run(self, path: Path, file: Path) -> UserModule:
         name = f"consensus_lab_user_{path.stem}_{next(self._numbers)}"
         spec = importlib.util.spec_from_file_location(name, path, loader=CurrentSource(name, str(path)))
         if spec is None or spec.loader is None:
             raise BadInput(f"{path} is not a Python file")
-        loaded = Loaded(importlib.util.module_from_spec(spec), {file: _read(file) or b""})
+        user_module = UserModule(importlib.util.module_from_spec(spec), {file: _read(file) or b""})
         self._prepare(file.parent)
-        sys.modules[name] = loaded.module  # dataclasses look up their own module
-        self._running.append((file, loaded))
+        sys.modules[name] = user_module.module  # dataclasses look up their own module
+        self._running.append((file, user_module))
         try:
-            spec.loader.exec_module(loaded.module)
+            spec.loader.exec_module(user_module.module)
         except (Exception, SystemExit) as error:
             del sys.modules[name]
             if isinstance(error, BadInput):  # of a file that this one imports
@@ -97,9 +97,9 @@ class UserModules(Loader):
             raise BadInput(f"{path}{line_of(error, file)}: {type(error).__name__}: {what}") from error
         finally:
             self._running.pop()
-        check_returned_values(loaded.module)
-        self._loaded[file] = loaded
-        return loaded
+        check_returned_values(user_module.module)
+        self._loaded[file] = user_module
+        return user_module
 
     def _prepare(self, folder: Path) -> None:
         """Let the next file import from its own folder, and not modules of another folder or of an older version."""

@@ -18,7 +18,7 @@ from typing import NamedTuple, Protocol
 MASK = (1 << 64) - 1
 GOLDEN, FIRST, SECOND = 0x9E3779B97F4A7C15, 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
 """The numbers of SplitMix64."""
-SMALLEST = 2.0**-53
+RESOLUTION = 2.0**-53
 """The distance between two numbers in [0, 1) that can be drawn."""
 LANE = 128
 """Bits for each number when several are computed at once, side by side in one long number: enough for a product of two
@@ -119,7 +119,7 @@ class Units(dict[int, float]):
         start, lanes = number - number % BLOCK, _lanes(BLOCK)
         mixed = _mix_all(((self._purpose ^ start & MASK) * lanes.ones) ^ lanes.places, lanes) >> 11 & lanes.mask
         drawn = lanes.reader.unpack(mixed.to_bytes(lanes.reader.size, "little"))
-        self.update(enumerate(map(SMALLEST.__mul__, drawn), start))
+        self.update(enumerate(map(RESOLUTION.__mul__, drawn), start))
         return self[number]
 
 

@@ -30,18 +30,18 @@ def sentence(step: Step[Choice, Any], write: Write = render) -> str:
     """``p1 receives VoteRequest(T1) from c: it forces Prepared(...); Yes(T1) to c waits for its disk.``"""
     held = {id(effect) for effect in step.held}
     done = [*_done((effect for effect in step.asked if id(effect) not in held), write), *_done(step.freed, write)]
-    told = opening(step.choice, write)
+    happened = opening(step.choice, write)
     actor = str(step.choice.actor)
-    subject = "it {deeds}" if told.startswith(actor) else "{node} {deeds}"
+    subject = "it {deeds}" if happened.startswith(actor) else "{node} {deeds}"
     deeds = [tr(subject, node=actor, deeds=listed(done)) + _place(step)] if done else []
     consequences = deeds + _waiting(step.held, write)
     if step.refusal:
-        told = tr("{happened}, and refuses it, because it {why}", happened=told, why=translated(step.refusal))
+        happened = tr("{happened}, and refuses it, because it {why}", happened=happened, why=translated(step.refusal))
     elif step.rule == "no rule":
-        return tr("{happened}, and ignores it.", happened=told)
+        return tr("{happened}, and ignores it.", happened=happened)
     if not consequences:
-        return tr("{happened}.", happened=f"{told}{_place(step)}")
-    return tr("{happened}: {consequences}.", happened=told, consequences=tr("; ").join(consequences))
+        return tr("{happened}.", happened=f"{happened}{_place(step)}")
+    return tr("{happened}: {consequences}.", happened=happened, consequences=tr("; ").join(consequences))
 
 
 def _place(step: Step[Choice, Any]) -> str:
@@ -90,15 +90,17 @@ def _done(effects: Iterable[Effect], write: Write) -> Iterator[str]:
 
     Cancelled timers are left out, because few of them were running.
     """
-    told: dict[str, list[str]] = {}
+    receivers: dict[str, list[str]] = {}
     for effect in effects:
         if isinstance(effect, Send) and hasattr(effect.message, "deed"):
-            told.setdefault(effect.message.deed(effect.to), [])
+            receivers.setdefault(effect.message.deed(effect.to), [])
         elif isinstance(effect, Send):
-            told.setdefault(write(effect.message), []).append(effect.to)
+            receivers.setdefault(write(effect.message), []).append(effect.to)
         elif not isinstance(effect, CancelTimer):
-            told.setdefault(_deed(effect, write), [])
-    return (tr("sends {message} to {to}", message=deed, to=listed(to)) if to else deed for deed, to in told.items())
+            receivers.setdefault(_deed(effect, write), [])
+    return (
+        tr("sends {message} to {to}", message=deed, to=listed(to)) if to else deed for deed, to in receivers.items()
+    )
 
 
 def _deed(effect: Effect, write: Write) -> str:
@@ -123,13 +125,13 @@ def decision(value: Any, written: str) -> str:
 
 def _waiting(effects: Iterable[Effect], write: Write) -> list[str]:
     """What must wait for the disk, as a clause, if there is any."""
-    told: dict[str, list[str]] = {}
+    receivers: dict[str, list[str]] = {}
     for effect in effects:
         if isinstance(effect, Send):
-            told.setdefault(write(effect.message), []).append(effect.to)
+            receivers.setdefault(write(effect.message), []).append(effect.to)
         elif isinstance(effect, Decide):
-            told.setdefault(tr("the decision {value}", value=write(effect.value)), [])
-    clauses = [tr("{message} to {to}", message=what, to=listed(to)) if to else what for what, to in told.items()]
+            receivers.setdefault(tr("the decision {value}", value=write(effect.value)), [])
+    clauses = [tr("{message} to {to}", message=what, to=listed(to)) if to else what for what, to in receivers.items()]
     waiting = "{what} waits for its disk" if len(clauses) == 1 else "{what} wait for its disk"
     return [tr(waiting, what=listed(clauses))] if clauses else []
 

@@ -16,18 +16,18 @@ def causes_in(name: str) -> Causes:
 def test_a_refusal_is_caused_by_the_higher_promise_and_the_refused_request() -> None:
     causes = causes_in("paxos/duel")
     refusal = next(number for number, step in enumerate(causes.steps, 1) if step.refusal)
-    told = [str(causes.steps[number - 1].choice).partition("(")[0] for number in causes.of(refusal)]
-    assert "deliver p1 -> a1 Accept" in told
-    assert "deliver p2 -> a1 Prepare" in told
-    assert "deliver p2 -> a3 Prepare" not in told, "that another acceptor promised has nothing to do with it"
+    choices = [str(causes.steps[number - 1].choice).partition("(")[0] for number in causes.of(refusal)]
+    assert "deliver p1 -> a1 Accept" in choices
+    assert "deliver p2 -> a1 Prepare" in choices
+    assert "deliver p2 -> a3 Prepare" not in choices, "that another acceptor promised has nothing to do with it"
 
 
 def test_a_commit_is_caused_by_every_vote() -> None:
     causes = causes_in("two-phase-commit/commits")
     decision = causes.last_change("p1", "lock", len(causes.steps))
-    told = [str(causes.steps[number - 1].choice) for number in causes.of(decision)]
-    assert {"deliver p1 -> coordinator Yes(T1)", "deliver p2 -> coordinator Yes(T1)"} <= set(told)
-    assert not any("Ack" in choice for choice in told)
+    choices = [str(causes.steps[number - 1].choice) for number in causes.of(decision)]
+    assert {"deliver p1 -> coordinator Yes(T1)", "deliver p2 -> coordinator Yes(T1)"} <= set(choices)
+    assert not any("Ack" in choice for choice in choices)
 
 
 def test_a_cause_comes_before_its_effect_in_every_protocol() -> None:

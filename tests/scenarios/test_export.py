@@ -48,8 +48,12 @@ def test_messages_of_the_start_rules_are_before_the_first_row():
 
 
 def test_the_export_contains_every_message_once():
-    told = export(Scenario("A story", CAST, story).perform())
-    assert [(arrow["from"], arrow["to"]) for arrow in told["sent"]] == [("a", "b"), ("b", "a")]
-    assert [len(frame["sent"]) for frame in told["frames"]] == [1, 0, 0]
-    first, second = (arrow["id"] for arrow in told["sent"])
-    assert [(frame["arrived"], frame["lost"]) for frame in told["frames"]] == [([], []), ([first], []), ([], [second])]
+    exported = export(Scenario("A story", CAST, story).perform())
+    assert [(arrow["from"], arrow["to"]) for arrow in exported["sent"]] == [("a", "b"), ("b", "a")]
+    assert [len(frame["sent"]) for frame in exported["frames"]] == [1, 0, 0]
+    first, second = (arrow["id"] for arrow in exported["sent"])
+    assert [(frame["arrived"], frame["lost"]) for frame in exported["frames"]] == [
+        ([], []),
+        ([first], []),
+        ([], [second]),
+    ]

@@ -67,9 +67,9 @@ def test_a_majority_that_is_left_is_not_blocked() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "told"),
+    ("name", "sentence"),
     [("paxos/duel", "p1 and p2 meet in a1 and a2"), ("paxos/quorums-that-do-not-meet", "p1 and p2 do not meet")],
 )
-def test_two_quorums_meet_or_do_not(name: str, told: str) -> None:
+def test_two_quorums_meet_or_do_not(name: str, sentence: str) -> None:
     seen = {meeting for step in load_scenario(name).perform().trace for meeting in meetings(step.world)}
-    assert told in seen
+    assert sentence in seen

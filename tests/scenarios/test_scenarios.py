@@ -172,8 +172,8 @@ def test_a_violation_is_kept_with_its_first_step_and_fails_the_scenario_unless_i
         stage.expect("violated NEVER")
 
     strict = cast(1).claiming(nobody_decides)
-    silent, told = Scenario("t", strict, commits).perform(), Scenario("t", strict, announced).perform()
-    assert (silent.succeeded, told.succeeded) == (False, True)
+    silent, declared = Scenario("t", strict, commits).perform(), Scenario("t", strict, announced).perform()
+    assert (silent.succeeded, declared.succeeded) == (False, True)
     [(index, violation)] = silent.violations
     assert silent.trace[index].world.decisions
     assert not silent.trace[index - 1].world.decisions
@@ -192,8 +192,8 @@ def test_a_rule_that_raises_ends_the_performance_with_a_sentence(tmp_path: Path)
     story = AS_TEXT.replace("unwilling=p2", f"participant={tmp_path / 'mine.py'}:Mine")
     played = written(tmp_path, "mine.txt", story).perform()
     assert played.failure is not None
-    said = "line 10: p1's rule vote raised NotImplementedError on VoteRequest(T1): what must be on disk first?"
-    assert said in played.failure
+    sentence = "line 10: p1's rule vote raised NotImplementedError on VoteRequest(T1): what must be on disk first?"
+    assert sentence in played.failure
 
 
 # -- finding one ------------------------------------------------------------------------------------------------------

@@ -61,8 +61,8 @@ TYPED = {
 def test_a_scenario_as_people_type_it_is_the_clean_one(how: str) -> None:
     clean, typed = read_script(CLEAN, "story.txt"), read_script(TYPED[how], "story.txt")
     assert (typed.title, typed.cast.parameters) == (clean.title, clean.cast.parameters)
-    said, meant = ([beat.text.replace("->", " -> ").split() for beat in each.beats] for each in (typed, clean))
-    assert [step for step in said if step[0] != "run"] == [step for step in meant if step[0] != "run"]
+    parsed, meant = ([beat.text.replace("->", " -> ").split() for beat in each.beats] for each in (typed, clean))
+    assert [step for step in parsed if step[0] != "run"] == [step for step in meant if step[0] != "run"]
 
 
 def test_nothing_is_cut_from_a_title_or_from_a_message() -> None:

@@ -14,14 +14,14 @@ def traces(seed: int) -> dict[str, str]:
     from consensus_lab.sim.conditions import NAMES
     from consensus_lab.sim.pickers import Seeded, play
 
-    told = {}
+    texts = {}
     for variant in VARIANTS:
         for weather, conditions in NAMES.items():
             picker = Seeded(seed, conditions)
             header = Header("two-phase-commit", (("participants", "3"), ("variant", variant)), picker=f"{picker}")
             trace = play(World.of(cast(3, variant=variant)), picker, steps=400)
-            told[f"{variant}__{weather}"] = trace.text(header)
-    return told
+            texts[f"{variant}__{weather}"] = trace.text(header)
+    return texts
 
 
 if __name__ == "__main__":

@@ -28,9 +28,9 @@ def test_seed_7_is_the_trace_that_was_committed(name: str, golden):
 def test_seed_7_is_the_same_on_a_bare_python_under_any_hash_seed(version: str, hash_seed: str, tmp_path: Path):
     command = [needs_python(version), *BARE, str(Path(seeded.__file__)), str(REPO)]
     environment = {"PYTHONHASHSEED": hash_seed}
-    told = subprocess.run(command, env=environment, cwd=tmp_path, capture_output=True, timeout=120, check=False)
-    assert told.returncode == 0, told.stderr.decode()
-    assert told.stdout.decode() == held()
+    result = subprocess.run(command, env=environment, cwd=tmp_path, capture_output=True, timeout=120, check=False)
+    assert result.returncode == 0, result.stderr.decode()
+    assert result.stdout.decode() == held()
 
 
 def test_another_seed_is_another_trace():

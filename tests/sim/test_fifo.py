@@ -56,9 +56,9 @@ def test_a_connection_loses_repeats_and_overtakes_no_single_message(verb: str):
 def test_a_reset_loses_messages_in_both_directions_and_notifies_both_ends_once():
     world = start("submit a Go(1)\ndeliver a -> b Ping\nsync b\nsubmit a Go(2)\nreset a -> b")
     assert flying(world) == ["a -> c Ping(1)", "a -> c Ping(2)", "b -> a Disconnected(b)", "a -> b Disconnected(a)"]
-    told = after(world, "deliver b -> a Disconnected\ndeliver a -> b Disconnected")
-    assert (process(told, "a").lost, process(told, "b").lost) == (("b",), ("a",))
-    assert flying(told) == ["a -> c Ping(1)", "a -> c Ping(2)"]
+    notified = after(world, "deliver b -> a Disconnected\ndeliver a -> b Disconnected")
+    assert (process(notified, "a").lost, process(notified, "b").lost) == (("b",), ("a",))
+    assert flying(notified) == ["a -> c Ping(1)", "a -> c Ping(2)"]
 
 
 def test_a_connection_lost_again_before_the_loss_was_noticed_is_still_noticed_once():

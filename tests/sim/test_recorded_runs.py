@@ -25,11 +25,11 @@ DIGESTS = {
 
 def digest(name: str, conditions: Conditions) -> str:
     """All steps of three seeds: when, what, what became of it, and how many messages and timers there were."""
-    told = hashlib.sha256()
+    hasher = hashlib.sha256()
     for seed in (1, 2, 3):
         for step in play(World.of(protocol(name).cast()), Seeded(seed, conditions), steps=150):
-            told.update(f"{step.now} {step.choice} | {step.outcome} | {step.world.serial}\n".encode())
-    return told.hexdigest()[:16]
+            hasher.update(f"{step.now} {step.choice} | {step.outcome} | {step.world.serial}\n".encode())
+    return hasher.hexdigest()[:16]
 
 
 @pytest.mark.parametrize("name", DIGESTS)

@@ -64,11 +64,11 @@ def test_an_outcome_from_a_snapshot_counts_for_the_cost():
 
 @pytest.mark.long
 def test_the_table_has_a_row_for_every_script():
-    told = CliRunner().invoke(main, ["contrast"])
-    assert told.exit_code == 0
+    result = CliRunner().invoke(main, ["contrast"])
+    assert result.exit_code == 0
     for name in shipped():
-        assert load_contrast(name).title in told.output
-    assert told.output.count("two-phase-commit") == len(shipped())
+        assert load_contrast(name).title in result.output
+    assert result.output.count("two-phase-commit") == len(shipped())
 
 
 @pytest.mark.parametrize(
@@ -94,8 +94,8 @@ def test_a_textbook_is_held_against_one_request_carried_to_its_end_and_nothing_e
     path = tmp_path / "mine.txt"
     for beats in ("wait 1 s", "ask the leader", "ask the leader\nask the leader\nwait until nothing is owed"):
         path.write_text(f"title: x\n\n{beats}\n")
-        told = CliRunner().invoke(main, ["contrast", str(path)])
-        assert told.exit_code == 0, told.output
+        result = CliRunner().invoke(main, ["contrast", str(path)])
+        assert result.exit_code == 0, result.output
 
 
 def test_an_unknown_script_is_refused_with_a_list_of_all():
