@@ -101,11 +101,11 @@ def command(
     """
     book = open_workbook(lesson)
     only = book.lesson.exercise_named(exercise).name if exercise else ""
+    counts = any(form in STRICT for form, _ in reports) if strict is None else strict
     try:
         if own_tests is not None:
             report = grade_own_tests(book.lesson, own_tests, only=only, patience=timeout, memory=memory)
         else:
-            counts = any(form in STRICT for form, _ in reports) if strict is None else strict
             report = grade(
                 book, patience=timeout, coverage=coverage, only=only, tests=tests, memory=memory, strict=counts
             )
@@ -121,7 +121,7 @@ def command(
     else:
         for line in own_test_lines(report) if own_tests else report_lines(book, report, every):
             say(line)
-        for line in suspicion(report) if strict else ():
+        for line in suspicion(report) if counts else ():
             say(f"  {line}")
         if not_kept:
             say("  " + tr("Your progress is not stored: {not_kept}", not_kept=not_kept))

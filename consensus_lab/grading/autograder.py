@@ -2,7 +2,7 @@
 
 ``python -m consensus_lab.grading.autograder /autograder LESSON``. It always writes a results.json, also for an invalid
 submission: without this file, Gradescope shows the student nothing. It writes the file again as tests end, so the
-points so far are there if the container is stopped.
+points so far are there if the grader dies. After Gradescope's own time limit, though, a submission gets 0.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from consensus_lab.grading.credit.other_user import why_no_other_user
 from consensus_lab.grading.grade import Credit, GraderFailed, grade
 from consensus_lab.grading.lessons import Lesson, find_lesson, named_in
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.reports import Report, gradescope
+from consensus_lab.grading.reports import Report, gradescope, suspicion
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import BadInput, python_name
 
@@ -86,6 +86,8 @@ def results(home: Path, lesson: str, so_far: Callable[[str], None] = lambda text
         print(error)  # it may quote the hidden tests, or what the submission printed beside them
         is_secret = tests is not None and (isinstance(error, GraderFailed) or str(tests) in str(error))
         return without_tests(f"It could not be graded: {'ask your teacher why' if is_secret else error}")
+    for line in suspicion(report):
+        print(line)
     return _as_text(report)
 
 

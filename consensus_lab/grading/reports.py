@@ -191,7 +191,8 @@ def gradescope(report: Report) -> str:
             "test_output_format": "text",
             "visibility": "visible",
             "stdout_visibility": "hidden",
-            "tests": [*(_gradescope_test(result, report) for result in report.results), *_for_the_teacher(report)],
+            "tests": [_gradescope_test(result, report) for result in report.results],
+            "extra_data": {"suspicious": list(report.suspicious)},  # as a hidden test it would hide the student's total
         }
     )
 
@@ -210,12 +211,6 @@ def lending(report: Report) -> list[str]:
 def suspicion(report: Report) -> list[str]:
     """A line for the teacher, if the submission has reached for the grader's insides."""
     return [tr("Look at this submission: {what}", what="; ".join(report.suspicious))] if report.suspicious else []
-
-
-def _for_the_teacher(report: Report) -> list[Mapping[str, Any]]:
-    """The same as a test without points, which Gradescope never shows to the student."""
-    mark = {"name": tr("For the teacher"), "status": "failed", "tags": ["suspicious"], "visibility": "hidden"}
-    return [mark | {"output": line} for line in suspicion(report)]
 
 
 def _gradescope_test(result: Result, report: Report) -> Mapping[str, Any]:

@@ -139,8 +139,10 @@ def test_writing_to_the_log_and_printing_earn_nothing(graded):
     report = graded("pass", FORGER)
     assert report.score == 0
     assert FORGED in report.suspicious
-    (mark,) = (test for test in json.loads(gradescope(report))["tests"] if FORGED in test["output"])
-    assert mark["visibility"] == "hidden"
+    results = json.loads(gradescope(report))
+    assert FORGED in results.pop("extra_data")["suspicious"]
+    assert FORGED not in str(results)
+    assert "hidden" not in {test["visibility"] for test in results["tests"]}, "or Gradescope hides the total"
 
 
 @long
