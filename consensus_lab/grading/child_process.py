@@ -181,7 +181,6 @@ def surroundings() -> dict[str, str]:
     path = os.pathsep.join(filter(None, [str(PACKAGE.parent), kept.get("PYTHONPATH")]))
     return kept | {
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-        "PYTHONDONTWRITEBYTECODE": "1",
         "PYTHONHASHSEED": "0",  # a rule that walks through a set gets the same marks each time
         "PYTHONPATH": path,
         "PYTHONUTF8": "1",

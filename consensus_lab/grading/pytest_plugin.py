@@ -25,6 +25,7 @@ from consensus_lab.grading.credit.orders import Orders, take_orders
 from consensus_lab.grading.credit.signed_log import SignedLog
 from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
 from consensus_lab.grading.first_failure import is_promise, promises_first, title
+from consensus_lab.grading.imports import import_ahead, import_from_source
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
 from consensus_lab.grading.predictions import Prediction
@@ -119,6 +120,8 @@ def pytest_configure(config: pytest.Config) -> None:
         watcher.set(reached)
         offer_modules(config.getoption("lab_lesson", None))
         log, memory = config.getoption("lab_log", None), config.getoption("lab_memory", None)
+        if log:
+            import_ahead(Path(config.args[0]))
         if memory:
             limit_memory(memory)
         watchdog = Watchdog(Path(f"{log}.stack")) if log else None
@@ -131,7 +134,7 @@ def pytest_configure(config: pytest.Config) -> None:
 def offer_modules(folder: str | None) -> None:
     """Let the tests and the exercise import the modules of this lesson, but not its solution."""
     if folder:
-        sys.path.append(folder)  # last, so that no file of a lesson replaces a module of Python
+        import_from_source(folder)
         for name in (SOLUTIONS, WRONG, *(path.name for path in Lesson(Path(folder)).secrets)):
             sys.modules[name.removesuffix(".py")] = None  # type: ignore[assignment]  # Python then says: no such module
 

@@ -12,7 +12,6 @@ serves a single run itself. Then the next spare is started.
 
 from __future__ import annotations
 
-import ast
 import gc
 import json
 import os
@@ -29,12 +28,10 @@ from typing import IO, NoReturn
 
 from consensus_lab.grading.child_process import Running, Start, end_group, started, surroundings
 from consensus_lab.grading.grade import PLUGIN
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.imports import import_ahead
 from consensus_lab.language.catalogue import choose
 
 KILLED = -9
-INSTALLED = ("consensus_lab", "hypothesis", "kazoo")
-"""What a file of tests imports of these packages is imported ahead."""
 ONCE = "--once"
 
 
@@ -155,12 +152,11 @@ class Copy:
 def main(tests: Path, *, once: bool) -> None:
     """Import what the tests need. Then make a copy for each request, or serve one request `once`."""
     choose()
-    with suppress(Exception):  # a mistake in the tests is for pytest to report
-        for name in ("pytest", PLUGIN, *imported_by(tests)):
-            with suppress(ModuleNotFoundError):  # `from module import name` may name a module, or anything else
-                import_module(name)
+    with suppress(Exception):  # this only saves time, so it may fail if pytest renames its private modules
+        import_module(PLUGIN)
         for name in import_module("_pytest.config").default_plugins:
             import_module(f"_pytest.{name}")
+    import_ahead(tests)
     gc.freeze()
     for request in sys.stdin:
         arguments, output = json.loads(request)
@@ -172,13 +168,6 @@ def main(tests: Path, *, once: bool) -> None:
             print(os.getpid(), flush=True)  # only now is there a group that can be ended by this id
             run_pytest(arguments, output)
         print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), flush=True)
-
-
-def imported_by(tests: Path) -> Iterator[str]:
-    """The names that this file imports from the `INSTALLED` packages."""
-    for node in parse(tests.read_text(encoding="utf-8")).body:
-        if isinstance(node, ast.ImportFrom) and node.module and node.module.partition(".")[0] in INSTALLED:
-            yield from (node.module, *(f"{node.module}.{each.name}" for each in node.names))
 
 
 def run_pytest(arguments: list[str], output: str) -> NoReturn:
