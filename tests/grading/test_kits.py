@@ -10,6 +10,7 @@ import subprocess
 import sys
 import zipfile
 from email import message_from_bytes
+from importlib.metadata import version
 from pathlib import Path
 
 import pytest
@@ -176,13 +177,17 @@ def test_a_link_is_not_a_submission(tmp_path: Path) -> None:
         submission_in(tmp_path)
 
 
-def test_a_dependency_that_came_after_the_installation_is_required(tmp_path: Path, monkeypatch):
-    project = '[project]\nname = "consensus-lab"\ndependencies = ["click>=8.2.1", "newcomer>=2"]\n'
+def test_kits_pin_what_is_installed_and_require_what_came_after_the_installation(tmp_path: Path, monkeypatch):
+    project = '[project]\nname = "consensus-lab"\ndependencies = ["hypothesis>=1", "modern>=1", "newcomer>=2"]\n'
     (tmp_path / "pyproject.toml").write_text(project, "utf-8")
+    (tmp_path / "modern-3.dist-info").mkdir()
+    (tmp_path / "modern-3.dist-info" / "METADATA").write_text("Name: modern\nVersion: 3\nRequires-Python: >=3.12\n")
+    monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(kits, "PACKAGE", tmp_path / "consensus_lab")
     monkeypatch.setattr(kits, "lessons", tuple)
     with zipfile.ZipFile(io.BytesIO(kits.wheel())) as wheel:
         (name,) = (name for name in wheel.namelist() if name.endswith("/METADATA"))
         required = message_from_bytes(wheel.read(name)).get_all("Requires-Dist")
-    for found in (required, list(kits.requirements())):
-        assert (found.count("newcomer>=2"), found.count("click>=8.2.1")) == (1, 1)
+    modern = ['modern==3; python_version >= "3.12"', 'modern>=1; python_version < "3.12"']
+    expected = [f"hypothesis=={version('hypothesis')}", *modern, "newcomer>=2"]
+    assert [line for line in required if "extra" not in line] == list(kits.requirements()) == expected

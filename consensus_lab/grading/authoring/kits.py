@@ -14,7 +14,8 @@ import shutil
 import tomllib
 import zipfile
 from collections.abc import Iterator
-from importlib.metadata import distribution, requires
+from contextlib import suppress
+from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
 
 from consensus_lab import __version__
@@ -23,6 +24,8 @@ from consensus_lab.scenarios.user_files import BadInput, read_text
 
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
 EXTRA = re.compile(r";.*\bextra\b")
+REQUIRED = re.compile(r"^Requires-Dist: (?!.*;.*\bextra\b).*\n", re.MULTILINE)
+OLDEST_PYTHON = 11  # of Python 3
 SETUP = """\
 #!/usr/bin/env bash
 # Runs once, when Gradescope builds the image. consensus_lab needs Python 3.11 or newer, which 22.04 must install.
@@ -92,9 +95,9 @@ def wheel(*own: Lesson) -> bytes:
     course = {lesson.name: lesson for lesson in (*lessons(), *own)}
     places = [*package_files(), *(place for lesson in course.values() for place in lesson_files(lesson))]
     files = [(name, path.read_bytes()) for name, path in places]
-    first, _, rest = (installed.read_text("METADATA") or "").partition("Requires-Dist: ")
-    newer = "".join(f"Requires-Dist: {line}\n" for line in _newer_requirements())
-    files.append((f"{about}/METADATA", f"{first}{newer}Requires-Dist: {rest}".encode()))
+    first, _, rest = REQUIRED.sub("", installed.read_text("METADATA") or "").partition("Requires-Dist: ")
+    pinned = "".join(f"Requires-Dist: {line}\n" for line in requirements())
+    files.append((f"{about}/METADATA", f"{first}{pinned}Requires-Dist: {rest}".encode()))
     files.append((f"{about}/entry_points.txt", (installed.read_text("entry_points.txt") or "").encode()))
     files.append((f"{about}/WHEEL", kind.encode()))
     record = "".join(f"{name},sha256={_digest(data)},{len(data)}\n" for name, data in files)
@@ -119,28 +122,33 @@ def _add(kit: zipfile.ZipFile, name: str, text: str | bytes, *, executable: bool
 
 
 def requirements() -> Iterator[str]:
-    """The dependencies of this package on PyPI, without its extras."""
-    yield from _installed_requirements()
-    yield from _newer_requirements()
+    """The dependencies of this package, without its extras, in the versions that are installed here.
+
+    So a kit grades all term as it did when the teacher tried it. It may run on an older Python than the teacher's, and
+    falls back on the declared range there if the installed version does not support that Python.
+    """
+    for line in _declared():
+        name = re.split(r"[^\w.-]", line)[0]
+        try:
+            installed = distribution(name)
+        except PackageNotFoundError:
+            yield line
+            continue
+        needed = re.search(r">=\s*3\.(\d+)", installed.metadata.get("Requires-Python", ""))
+        if needed and int(needed[1]) > OLDEST_PYTHON:
+            yield f'{name}=={installed.version}; python_version >= "3.{needed[1]}"'
+            yield f'{line}; python_version < "3.{needed[1]}"'
+        else:
+            yield f"{name}=={installed.version}"
 
 
-def _installed_requirements() -> list[str]:
-    return [line for line in requires("consensus-lab") or () if not EXTRA.search(line)]
-
-
-def _newer_requirements() -> list[str]:
-    """Those that a checkout has gained since `pip install -e`. A kit has its code of today, but pip's record is old."""
-    try:
+def _declared() -> list[str]:
+    """In a checkout they come from pyproject.toml: a kit has its code of today, but pip's record may be old."""
+    with suppress(OSError, ValueError, KeyError):
         project = tomllib.loads((PACKAGE.parent / "pyproject.toml").read_text("utf-8"))["project"]
-    except (OSError, ValueError, KeyError):  # it is no checkout
-        return []
-    known = set(map(_package_of, _installed_requirements()))
-    needed = project.get("dependencies", ()) if project.get("name") == "consensus-lab" else ()
-    return [line for line in needed if _package_of(line) not in known]
-
-
-def _package_of(requirement: str) -> str:
-    return re.split(r"[^\w.-]", requirement)[0].lower().replace("_", "-")
+        if project["name"] == "consensus-lab":
+            return list(project["dependencies"])
+    return [line for line in requires("consensus-lab") or () if not EXTRA.search(line)]
 
 
 def package_files() -> Iterator[tuple[str, Path]]:
