@@ -65,6 +65,7 @@ class Workers:
 
     def __init__(self, count: int) -> None:
         self.count = count
+        self._others = set(multiprocessing.active_children())
         self._pool = self._started()
 
     def __enter__(self) -> Workers:
@@ -76,8 +77,8 @@ class Workers:
         self._pool.shutdown(cancel_futures=True)
 
     def _terminate(self) -> None:
-        # Python 3.14 has terminate_workers() for this; until then there is no public way.
-        for process in dict(getattr(self._pool, "_processes", None) or {}).values():
+        """The pool has `terminate_workers` only since Python 3.14."""
+        for process in set(multiprocessing.active_children()) - self._others:
             process.terminate()
 
     def start(self, work: Work, batch: Batch) -> Future[Row]:
