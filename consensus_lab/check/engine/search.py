@@ -126,15 +126,26 @@ def uncollected() -> Iterator[None]:
         yield
     finally:
         if was_enabled:
-            _let_grow_old()
+            let_grow_old()
             gc.enable()
 
 
-def _let_grow_old() -> None:
-    """Treat all objects as old. Otherwise the next collection would walk over the states of the search."""
-    if not gc.get_freeze_count():
+_has_frozen_objects = False
+
+
+def let_grow_old() -> bool:
+    """Move all objects to the oldest generation, which is seldom collected. Return False if that is not possible.
+
+    It is not possible once other code has called `gc.freeze`, as the warm process of `learn` does, because `unfreeze`
+    would undo that. `get_freeze_count` walks over all frozen objects, which takes longer than a seed of the fuzzer, so
+    it is not asked again after it has found some.
+    """
+    global _has_frozen_objects
+    _has_frozen_objects = _has_frozen_objects or gc.get_freeze_count() > 0
+    if not _has_frozen_objects:
         gc.freeze()
         gc.unfreeze()
+    return not _has_frozen_objects
 
 
 def raised(space: Space, state: int) -> RuleRaised | None:

@@ -17,7 +17,7 @@ from typing import Any
 
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.repeated_steps import ADVICE, NotDeterministic
-from consensus_lab.check.engine.search import uncollected
+from consensus_lab.check.engine.search import let_grow_old, uncollected
 from consensus_lab.check.explore import is_interrupt
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import MENU, FaultProfile, profile_of
@@ -88,8 +88,8 @@ class Statistics:
         return vars(self) | {"drawn": dict(self.drawn), "struck": dict(self.struck)}
 
     @classmethod
-    def of_json(cls, told: dict[str, Any]) -> Statistics:
-        return cls(**told | {"drawn": Counter(told["drawn"]), "struck": Counter(told["struck"])})
+    def of_json(cls, stored: dict[str, Any]) -> Statistics:
+        return cls(**stored | {"drawn": Counter(stored["drawn"]), "struck": Counter(stored["struck"])})
 
 
 @dataclass(frozen=True)
@@ -182,10 +182,8 @@ class Campaign:
         """Look at the youngest objects, which are those of the last runs. That takes up to a tenth of the time, and
         most casts leave no circles behind. So after a look in vain, the objects of some batches grow old unseen.
         """
-        if self._unseen_batches and not gc.get_freeze_count():
+        if self._unseen_batches and let_grow_old():
             self._unseen_batches -= 1
-            gc.freeze()
-            gc.unfreeze()
         elif gc.collect(0) < BATCH and self.statistics.runs:
             self._unseen_batches = UNSEEN_BATCHES
 
