@@ -44,6 +44,7 @@ MOVED = {
     "check.fuzz.reflexes": "check.fuzz.cached_nodes",
     "check.fuzz.run": "check.fuzz.simulation",
     "check.fuzz.scene": "check.incremental.recorded_view",
+    "check.fuzz.shrink": "check.fuzz.shortening",
     "check.fuzz.strikes": "check.fuzz.faults",
     "check.fuzz.vigil": "check.incremental.monitor",
     "check.fuzz.watching": "check.incremental.questions",

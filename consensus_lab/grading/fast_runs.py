@@ -16,7 +16,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.fuzz.shrink import Replayer, shrunk
+from consensus_lab.check.fuzz.replay import Player
+from consensus_lab.check.fuzz.shortening import Shortener, failing_prefix, raising, refuting
 from consensus_lab.check.fuzz.storms import FailedRun, Storms
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.grading.judged import tally
@@ -99,14 +100,15 @@ def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRu
 
     A run that fails a claim about its end stays as it is: without some choices it may not have ended.
     """
-    replayer, error = Replayer(cast, conditions.clocks), failed.error
+    player, error = Player(cast, conditions.clocks), failed.error
     if isinstance(error, RuleRaised) and not failed.is_endless:
-        attempt = replayer.until_raised(error.failure.rule)
+        fails = raising(error.failure.rule)
     elif isinstance(error, ClaimFailed) and error.violation.invariant in cast.invariants:
-        attempt = replayer.until_refuted(error.violation.invariant)
+        fails = refuting(error.violation.invariant, player)
     else:
         return failed
-    picks = attempt(failed.picks)
-    if picks is None:
+    run = failing_prefix(player.exactly(failed.picks), fails)
+    if not fails(run):
         raise NotJudged
-    return failed._replace(picks=shrunk(picks, attempt, MOST_STEPS_PLAYED // (len(picks) + 1)))
+    run = failing_prefix(Shortener(player, run, fails, MOST_STEPS_PLAYED).shorten(), fails)
+    return failed._replace(picks=tuple(move.pick for move in run))

@@ -11,7 +11,7 @@ a large cast: it can only refute one. Its modules, from the bottom up:
 - `schedules`, `aimed`, `phases`: a run with faults that react to the servers, after which progress is demanded.
 - `campaign`: many runs, until one fails.
 - `storms`: many runs of an exercise, with the faults that it states.
-- `shrink`, `report`: make the run that failed short, and tell it.
+- `replay`, `shortening`, `stalls`, `report`: make the run that failed short, and describe it.
 """
 
 from consensus_lab.check.fuzz.campaign import Campaign, Failure, Statistics

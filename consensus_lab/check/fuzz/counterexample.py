@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 
-from consensus_lab.check.fuzz.fault_lines import MARGIN, Line, Weight, within
+from consensus_lab.check.fuzz.fault_lines import MARGIN, ReportLine, Weight, within
 from consensus_lab.check.fuzz.retelling import Retelling, leads
 from consensus_lab.check.fuzz.stalls import Stall
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting, written
@@ -47,25 +47,25 @@ class Counterexample:
         heading = _cut([part for line in self.heading.splitlines() for part in _wrapped(line)], MOST_IN_HEADING)
         retelling = Retelling(start, self.steps)
         if self.stall is None:
-            picture, told = _drawing(end), retelling.lines()
+            picture, events = _drawing(end), retelling.lines()
         else:
             whole = self.stall.steps
             end = whole[-1].world if whole else start
-            picture, told = _waiting(self.stall, start), _way_to(self.stall, retelling)
+            picture, events = _waiting(self.stall, start), _way_to(self.stall, retelling)
         top = [*heading, *(fitting([f"  {line}"]) for line in picture), *_wrapped(self.origin)]
         room -= len(top)
         states = _states(end)
-        if sum(line.weight <= Weight.KEY for line in told) + len(states) > room:
+        if sum(line.weight <= Weight.KEY for line in events) + len(states) > room:
             states = []
-        return [*top, *within(told, room - len(states)), *states]
+        return [*top, *within(events, room - len(states)), *states]
 
 
 def in_few_lines(story: Story) -> str:
     """The result of a search in a cast with a service, told as a run of the fuzzer is. Saves the trace."""
     if not story.trace or not story.trace[-1].world.violations():
         return in_clauses(story.told())  # no invariant has failed: every step may matter
-    told = Counterexample(story.cast, story.trace, "", in_clauses(story.length))
-    return "\n".join([*told.lines(LINES - 1), in_clauses(story.where())])
+    counterexample = Counterexample(story.cast, story.trace, "", in_clauses(story.length))
+    return "\n".join([*counterexample.lines(LINES - 1), in_clauses(story.where())])
 
 
 def _wrapped(line: str) -> list[str]:
@@ -89,7 +89,7 @@ def _drawing(world: World) -> list[str]:
         for decision in filter(service.is_answer, world.decisions):
             answers.setdefault(decision.node, []).append(written(decision.value, service))
         margin = max(map(len, answers), default=0)
-        drawn = [f"{me:<{margin}}  {' │ '.join(_last(told, 4))}" for me, told in sorted(answers.items())]
+        drawn = [f"{me:<{margin}}  {' │ '.join(_last(values, 4))}" for me, values in sorted(answers.items())]
     return _cut(drawn, MOST_IN_DRAWING)
 
 
@@ -106,14 +106,14 @@ def _states(world: World) -> list[str]:
     facts = {me: facts_of(process, every=True) for me, process in up.items()}
     rows, margin = [], max(MARGIN - 1, *(columns(me) + 2 for me in servers))
     for me in servers:
-        told = [] if me in up else [tr("down")]
+        shown = [] if me in up else [tr("down")]
         for name, value in facts.get(me, {}).items():
             differs = any(other.get(name) != value for other in facts.values())
             text = f"{name}={written(value, service, Detail.VALUES)}"
-            fits = columns(", ".join([*told, text])) < WIDTH - margin
+            fits = columns(", ".join([*shown, text])) < WIDTH - margin
             if fits and (name in up[me].key_fields or (value and (differs or not up[me].key_fields))):
-                told.append(text)
-        rows += [fitting([f"{me:>{margin}} {', '.join(told)}"])] if told else []
+                shown.append(text)
+        rows += [fitting([f"{me:>{margin}} {', '.join(shown)}"])] if shown else []
     return [tr("At the end:"), *rows] if rows else []
 
 
@@ -162,8 +162,8 @@ def steps_to_keep(stall: Stall) -> list[WorldStep]:
     return stall.steps[: max([stall.since, *new]) + REPEATS_SHOWN]
 
 
-def _way_to(stall: Stall, retelling: Retelling) -> list[Line]:
-    calm = Line(stall.since, Weight.MUST, tr("From here on nothing fails."), numbered=False)
+def _way_to(stall: Stall, retelling: Retelling) -> list[ReportLine]:
+    calm = ReportLine(stall.since, Weight.MUST, tr("From here on nothing fails."), numbered=False)
     later = (retelling.line(place) for place in _new_ones(stall) if place < len(retelling.steps))
     before = retelling.lines(stall.since)
     return [*before, *([calm] if before else []), *filter(None, later)]
@@ -173,23 +173,23 @@ def _waiting(stall: Stall, start: World) -> list[str]:
     """Who is down, who waits, and what repeats."""
     end = stall.steps[-1].world if stall.steps else start
     down = [me for me, machine in end.machines.items() if not machine.up]
-    told = [tr("Down: {nodes}. All other nodes and all links work.", nodes=_listed(down))] if down else []
-    told = told or [tr("All nodes and all links work.")]
+    lines = [tr("Down: {nodes}. All other nodes and all links work.", nodes=_listed(down))] if down else []
+    lines = lines or [tr("All nodes and all links work.")]
     waiting: dict[str, list[Address]] = {}
     for me, request in stall.waiting:
         waiting.setdefault(written(request, end.cast.service), []).append(me)
     waits = [tr("Waiting for {request}: {nodes}", nodes=_listed(who), request=what) for what, who in waiting.items()]
     is_in_heading = waiting and end.cast.service and end.cast.service.stalled([me for me, _ in stall.waiting])
-    told += [] if is_in_heading else _cut(waits, MOST_WAITING)
+    lines += [] if is_in_heading else _cut(waits, MOST_WAITING)
     calm = stall.steps[stall.since :]
     if _has_ended(stall):
-        return [*told, tr("Nothing more happens: no message is on its way, and no timer runs.")]
+        return [*lines, tr("Nothing more happens: no message is on its way, and no timer runs.")]
     repeats = _repeats(calm, end.cast)
     if not repeats:
-        return told
+        return lines
     seconds = f"{(end.now - calm[0].now) / MICROSECOND:.1f}"
     return [
-        *told,
+        *lines,
         tr("What repeats in {seconds} s (the last of each kind):", seconds=seconds),
         *repeats,
         *_put_off(calm, end.cast),
@@ -235,10 +235,10 @@ def _repeated(group: list[WorldStep], cast: Cast, detail: Detail) -> str:
         return times + tr("timer {timer} at {nodes}", timer=written(last.timer, cast.service, detail), nodes=nodes)
     assert isinstance(last, Deliver)
     senders = _listed(sorted({step.choice.sender for step in group if isinstance(step.choice, Deliver)}))
-    told = f"{times}{senders} → {nodes}: {written(last.message, cast.service, detail)}"
+    text = f"{times}{senders} → {nodes}: {written(last.message, cast.service, detail)}"
     if all(step.rule == "no rule" for step in group):
-        return tr("{message}, for which there is no rule", message=told)
-    return told if any(step.asked for step in group[-OFTEN:]) else tr("{message}, without effect", message=told)
+        return tr("{message}, for which there is no rule", message=text)
+    return text if any(step.asked for step in group[-OFTEN:]) else tr("{message}, without effect", message=text)
 
 
 def _listed(nodes: Iterable[Address]) -> str:

@@ -55,8 +55,8 @@ class Need(IntEnum):
     OTHER = 2
 
 
-class Line(NamedTuple):
-    """What is said of the step at this place."""
+class ReportLine(NamedTuple):
+    """The line of a report that describes the step at this place."""
 
     place: int
     weight: Weight
@@ -68,7 +68,7 @@ class Line(NamedTuple):
         return f"{f'{self.place + 1}.' if self.numbered else '':>{MARGIN - 1}} {self.text}"
 
 
-def within(lines: Sequence[Line], room: int) -> list[str]:
+def within(lines: Sequence[ReportLine], room: int) -> list[str]:
     """The most important lines that have room, in their order."""
     for weight in reversed(Weight):
         chosen = [str(line) for line in lines if line.weight <= weight]
@@ -98,14 +98,14 @@ class FaultLines:
     def write(self, value: Any, detail: Detail) -> str:
         return written(value, self.service, detail)
 
-    def _of_fault(self, place: int) -> Line | None:
+    def _of_fault(self, place: int) -> ReportLine | None:
         choice = self.steps[place].choice
         if choice.verb == "sync" or isinstance(choice, Drop) or self._restarts_at_once(place):
             return None
         if isinstance(choice, Cut | Heal):
             return self._of_links(place)
         texts = (f"✗ {self._fault(place, detail)}" if choice.fault else self._fault(place, detail) for detail in Detail)
-        return Line(place, Weight.MUST, fitting(texts, WIDTH - MARGIN))
+        return ReportLine(place, Weight.MUST, fitting(texts, WIDTH - MARGIN))
 
     def _restarts_at_once(self, place: int) -> bool:
         """Whether this is a crash that loses no record, and the next step its restart. The two share a line."""
@@ -121,14 +121,14 @@ class FaultLines:
             return []
         return list(takewhile(lambda choice: type(choice) is kind, (step.choice for step in self.steps[place:])))
 
-    def _of_links(self, place: int) -> Line | None:
+    def _of_links(self, place: int) -> ReportLine | None:
         links = [(choice.sender, choice.to) for choice in self._in_a_row(place)]
         arrows = [f"{a} {'↔' if (b, a) in links else '→'} {b}" for a, b in links if a < b or (b, a) not in links]
         if isinstance(self.steps[place].choice, Cut):
             text = "✗ " + tr("cut: {links}", links=", ".join(arrows))
         else:
             text = tr("repaired: {links}", links=", ".join(arrows))
-        return Line(place, Weight.MUST, fitting([text], WIDTH - MARGIN)) if links else None
+        return ReportLine(place, Weight.MUST, fitting([text], WIDTH - MARGIN)) if links else None
 
     def _fault(self, place: int, detail: Detail) -> str:
         choice = self.steps[place].choice
@@ -168,7 +168,7 @@ class FaultLines:
             ]
         return [each for each in found if each.to != each.sender]
 
-    def _unheard(self, place: int) -> Line | None:
+    def _unheard(self, place: int) -> ReportLine | None:
         """That a server has written something and told the others, and none of them hears it while they go on."""
         step, arrived = self.steps[place], {envelope.serial for envelope in self._arrived.values()}
         dropped = self._dropped(place)
@@ -181,19 +181,20 @@ class FaultLines:
             return None
         kinds = tr(", ").join(dict.fromkeys(type(envelope.message).__name__ for envelope in sent))
         text = tr("{message} from {sender} reaches no other server", message=kinds, sender=step.choice.actor)
-        return Line(place, Weight.KEY, fitting([f"✗ {text}"], WIDTH - MARGIN), numbered=False)
+        return ReportLine(place, Weight.KEY, fitting([f"✗ {text}"], WIDTH - MARGIN), numbered=False)
 
-    def _dropped(self, place: int) -> Line | None:
+    def _dropped(self, place: int) -> ReportLine | None:
         """One line for all messages that are lost from this step on, one after the other."""
         if not isinstance(self.steps[place].choice, Drop):
             return None
         lost: dict[tuple[str, Address], dict[Address, None]] = {}
         for drop in self._in_a_row(place):
             lost.setdefault((type(drop.message).__name__, drop.sender), {})[drop.to] = None
-        told = tr("; ").join(f"{kind} {sender} → {', '.join(to)}" for (kind, sender), to in lost.items())
-        text = "✗ " + tr("lost: {messages}", messages=told)
+        messages = tr("; ").join(f"{kind} {sender} → {', '.join(to)}" for (kind, sender), to in lost.items())
+        text = "✗ " + tr("lost: {messages}", messages=messages)
         is_fault = any(self.worlds[place].machines[me].up for to in lost.values() for me in to)
-        return Line(place, Weight.MUST if is_fault else Weight.KEY, fitting([text], WIDTH - MARGIN)) if lost else None
+        weight = Weight.MUST if is_fault else Weight.KEY
+        return ReportLine(place, weight, fitting([text], WIDTH - MARGIN)) if lost else None
 
 
 def _has(effects: Sequence[Effect], effect: Effect) -> bool:

@@ -7,11 +7,11 @@ means "the message of this kind on this link", best the one that the same step h
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consensus_lab.kernel import Cast, Links
+from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Pick, RuleFailed, World, WorldStep
 from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.sim.network import Envelope
@@ -34,10 +34,11 @@ Moves = list[Move]
 
 
 class Player:
-    """Plays the runs of one cast, and counts the events that it has played."""
+    """Plays the runs of one cast, and counts the events that it has played. `clocks`: see `Conditions`."""
 
-    def __init__(self, cast: Cast) -> None:
+    def __init__(self, cast: Cast, clocks: Mapping[Address, float] | None = None) -> None:
         self.start = World.of(cast)
+        self.clocks = clocks or {}
         self.events = 0
         self.punctual: Container[type] = ()  # the kinds of timers that must not fire late
 
@@ -96,7 +97,8 @@ class Player:
             machine = world.machines[choice.node]
             alike = (armed for armed in machine.timers if type(armed.timer) is type(choice.timer))
             if armed := machine.armed(choice.timer) or next(alike, None):
-                yield Pick(Fire(choice.node, armed.timer), max(at or 0, armed.since + armed.low))
+                earliest = armed.since + int(armed.low / self.clocks.get(choice.node, 1.0))
+                yield Pick(Fire(choice.node, armed.timer), max(at or 0, earliest))
         elif isinstance(choice, Crash):
             unwritten = len(world.machines[choice.node].unwritten)
             kept = min(choice.kept, unwritten)

@@ -6,7 +6,7 @@ a bug: `investigate` then raises, and nothing is reported.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from consensus_lab.check.claims import Always
@@ -18,7 +18,7 @@ from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.counterexample import LINES, Counterexample, steps_to_keep
 from consensus_lab.check.fuzz.fault_profile import KINDS
 from consensus_lab.check.fuzz.replay import Moves, Player, changes_process, steps_of
-from consensus_lab.check.fuzz.shortening import Fails, Shortener
+from consensus_lab.check.fuzz.shortening import Fails, Shortener, failing_prefix, raising, refuting
 from consensus_lab.check.fuzz.stalls import Stall, Waiter
 from consensus_lab.check.fuzz.wording import WIDTH
 from consensus_lab.check.incremental.monitor import ClaimFailed
@@ -26,7 +26,7 @@ from consensus_lab.check.story import Disagreement, Story, in_causal_order
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_clauses, tr, translated
-from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Fire, Pick, Reset, World, WorldStep, WorldTrace
+from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Fire, Pick, Reset, WorldStep, WorldTrace
 
 EVENTS = 40_000
 """The events that may be played to shorten a run: a few seconds."""
@@ -52,8 +52,8 @@ class Finding:
 
     def report(self, lines: int = LINES) -> str:
         """The counterexample for a reader, in at most so many lines. Saves the trace, and ends with how to open it."""
-        told = Counterexample(self.story.cast, self.story.trace, self.heading or self.claim, self._origin, self.stall)
-        return "\n".join([*told.lines(lines - 1), in_clauses(self.story.where())])
+        run = Counterexample(self.story.cast, self.story.trace, self.heading or self.claim, self._origin, self.stall)
+        return "\n".join([*run.lines(lines - 1), in_clauses(self.story.where())])
 
     @property
     def _origin(self) -> str:
@@ -193,35 +193,16 @@ def _shortened(player: Player, run: Moves, fails: Fails, events: int) -> Moves:
 
 
 def _until_raised(player: Player, run: Moves, rule: str, events: int) -> tuple[list[WorldStep], str]:
-    def raises(moves: Moves) -> bool:
-        return bool(moves) and moves[-1].raised is not None and moves[-1].raised.rule == rule
-
-    run = _shortened(player, run, raises, events)
+    run = _shortened(player, run, raising(rule), events)
     return steps_of(run), f"{run[-1].raised} (on '{run[-1].pick.choice}', the next step)"
 
 
 def _until_refuted(player: Player, run: Moves, claim: Invariant, events: int) -> list[WorldStep]:
-    def refutes(moves: Moves) -> bool:
-        return not (moves and moves[-1].raised) and claim.refute(player.world_after(moves)) is not None
-
+    refutes = refuting(claim, player)
     if not refutes(run):
-        run = _first(run, refutes)
+        run = failing_prefix(run, refutes)
     run = _shortened(player, run, refutes, events)
-    steps = steps_of(_first(run, refutes) if events else run)
+    steps = steps_of(failing_prefix(run, refutes) if events else run)
     if len(steps) > MOST_REORDERED or player.punctual:
         return steps
     return in_causal_order(player.start.cast, Always((claim,)), steps)
-
-
-def _first(run: Moves, fails: Callable[[Moves], bool]) -> Moves:
-    """The shortest beginning of the run that fails, or else all of it."""
-    return next((run[:end] for end in range(len(run)) if fails(run[:end])), run)
-
-
-def as_steps(cast: Cast, picks: Sequence[Pick]) -> list[WorldStep]:
-    """These picks as steps of a `World`. Raises RuleFailed if a rule raises."""
-    world, steps = World.of(cast), []
-    for pick in picks:
-        steps.append(world.step(pick.choice, pick.at))
-        world = steps[-1].world
-    return steps

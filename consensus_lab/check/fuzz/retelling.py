@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from consensus_lab.check.fuzz.fault_lines import MARGIN, FaultLines, Line, Need, Weight
+from consensus_lab.check.fuzz.fault_lines import MARGIN, FaultLines, Need, ReportLine, Weight
 from consensus_lab.check.fuzz.replay import changes_process
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting
 from consensus_lab.kernel import CLIENT, Address, Append, Decide, Decision, Effect, Force, Links, Process, Send
@@ -71,14 +71,14 @@ class Retelling(FaultLines):
         held = {id(effect) for step in self.steps for effect in step.held}
         return held - {id(effect) for step in self.steps for effect in step.freed}
 
-    def lines(self, until: int | None = None) -> list[Line]:
+    def lines(self, until: int | None = None) -> list[ReportLine]:
         """All lines that could be shown, for the steps before this place."""
-        found: list[Line] = []
+        found: list[ReportLine] = []
         for place in range(len(self.steps) if until is None else until):
             found += filter(None, [self.line(place), self._unheard(place), self._left_behind(place)])
         return found
 
-    def _left_behind(self, place: int) -> Line | None:
+    def _left_behind(self, place: int) -> ReportLine | None:
         """That the server which gives the last answer is replaced unawares. No fault need be left to say so."""
         if not self._to_last_answer or not isinstance(self.steps[place].choice, Deliver | Fire):
             return None
@@ -88,14 +88,14 @@ class Retelling(FaultLines):
             return None
         text = tr("{node} goes on believing that it leads", node=me)
         stays = all(me in world.processes and leads(world.processes[me]) for world in self.worlds[place:])
-        return Line(place, Weight.MUST, fitting([f"✗ {text}"], WIDTH - MARGIN), numbered=False) if stays else None
+        return ReportLine(place, Weight.MUST, fitting([f"✗ {text}"], WIDTH - MARGIN), numbered=False) if stays else None
 
-    def line(self, place: int) -> Line | None:
+    def line(self, place: int) -> ReportLine | None:
         """The line of one step. A disk that writes has none, and a lost message is told where it was sent."""
         is_rule = isinstance(self.steps[place].choice, Deliver | Fire | Submit | Recover)
         return self._of_rule(place) if is_rule else self._of_fault(place)
 
-    def _of_rule(self, place: int) -> Line | None:
+    def _of_rule(self, place: int) -> ReportLine | None:
         step = self.steps[place]
         weight = self._weight(place)
         is_queued = step.choice.actor in self.cast.clients and not step.asked
@@ -104,7 +104,7 @@ class Retelling(FaultLines):
         ways = [(*pair, None) for pair in DETAILS[:WITH_VALUES]]
         fewer = [(Detail.KIND, Detail.VALUES, most) for most in range(MOST_FIELDS - 1, 0, -1)]
         texts = (self._told(place, *way) for way in [*ways, *fewer, *((*pair, 1) for pair in DETAILS[WITH_VALUES:])])
-        return Line(place, weight, fitting(texts, WIDTH - MARGIN), need=self._need(place))
+        return ReportLine(place, weight, fitting(texts, WIDTH - MARGIN), need=self._need(place))
 
     def _need(self, place: int) -> Need:
         step = self.steps[place]
@@ -152,8 +152,8 @@ class Retelling(FaultLines):
         """The line, with at most so many of the fields that have changed."""
         step = self.steps[place]
         me = str(step.choice.actor)
-        if me in self.cast.clients and (told := self._of_client(place, detail)):
-            return told
+        if me in self.cast.clients and (text := self._of_client(place, detail)):
+            return text
         deeds = list(self._deeds(step, detail))
         old, new = self._processes(place)
         is_elected = not leads(self.cast.processes[me])  # a coordinator leads from the start
@@ -176,16 +176,16 @@ class Retelling(FaultLines):
         """What a client announces says all: its own state is of no interest."""
         step = self.steps[place]
         me = str(step.choice.actor)
-        said: list[str] = []
+        parts: list[str] = []
         for value in (effect.value for effect in step.asked if isinstance(effect, Decide)):
-            if isinstance(step.choice, Deliver) and not said:
+            if isinstance(step.choice, Deliver) and not parts:
                 answer = self.write(value, detail)
-                said.append(
+                parts.append(
                     tr("{node} hears from {sender}: {answer}", node=me, sender=step.choice.sender, answer=answer)
                 )
             else:
-                said.append(tr("{node} asks for {request}", node=me, request=self.write(value, detail)))
-        return tr("; ").join(said)
+                parts.append(tr("{node} asks for {request}", node=me, request=self.write(value, detail)))
+        return tr("; ").join(parts)
 
     def _cause(self, place: int, detail: Detail) -> str:
         choice = self.steps[place].choice
@@ -231,10 +231,10 @@ class Retelling(FaultLines):
         if texts[Append]:
             yield tr("writes {record} lazily", record=tr(", ").join(texts[Append]))
         left = [effect for effect in step.asked if id(effect) not in self._never_freed]
-        said = [Decision(str(step.choice.actor), effect.value) for effect in left if isinstance(effect, Decide)]
+        decisions = [Decision(str(step.choice.actor), effect.value) for effect in left if isinstance(effect, Decide)]
         if self.service is not None and isinstance(step.choice, Recover):
-            said = list(filter(self.service.is_answer, said))
-        if decided := [self.write(value, detail) for _, value in said]:
+            decisions = list(filter(self.service.is_answer, decisions))
+        if decided := [self.write(value, detail) for _, value in decisions]:
             yield tr("decides {value}", value=tr(", ").join(decided if len(decided) < 3 else ["…", *decided[-2:]]))
         for effect in step.asked:
             if isinstance(effect, Decide) and id(effect) in self._never_freed:

@@ -70,10 +70,10 @@ class Schedule:
         return cls("", "", mixes, minority_down=None if crashes else False, is_wanted=True)
 
     @classmethod
-    def of_json(cls, told: Mapping[str, Any]) -> Schedule:
+    def of_json(cls, stored: Mapping[str, Any]) -> Schedule:
         """The inverse of `vars`, after a way through JSON."""
-        mixes = tuple(Mix(tuple(always), tuple(sometimes)) for always, sometimes in told["mixes"])
-        return replace(cls(**told), mixes=mixes, seconds=tuple(told["seconds"]))
+        mixes = tuple(Mix(tuple(always), tuple(sometimes)) for always, sometimes in stored["mixes"])
+        return replace(cls(**stored), mixes=mixes, seconds=tuple(stored["seconds"]))
 
     def patience_with(self, cast: Cast) -> float:
         """Seconds. A cast without a service gets as many as in a run without phases: ZooKeeper's timers are long."""

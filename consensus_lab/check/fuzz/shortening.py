@@ -1,4 +1,5 @@
-"""Shortens a run that fails, within a budget of events, so that the result is the same on every machine.
+"""Shortens a random run that fails, for `fuzz` and for the grader alike. Its budget counts events, not time, so that
+the result is the same on every machine.
 
 Large things go first, because each makes all later attempts cheaper: heartbeats, faults, requests, whole nodes, and
 stretches of time. Then single steps go, until each is needed or the budget is spent. The result need not be the
@@ -10,13 +11,28 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from consensus_lab.check.fuzz.replay import Move, Moves, Player, changes_process
-from consensus_lab.kernel import Append, Decide, Force
+from consensus_lab.kernel import Append, Decide, Force, Invariant
 from consensus_lab.sim import Crash, Deliver, Duplicate, Fire, Recover, Reset, Submit, Sync, World
 
 Fails = Callable[[Moves], bool]
 """Whether a run still shows the failure."""
 Places = set[int]
 OF_NODES = (Deliver, Fire, Submit, Sync, Crash, Recover)
+
+
+def raising(rule: str) -> Fails:
+    """The failure in which this rule raises."""
+    return lambda run: bool(run) and run[-1].raised is not None and run[-1].raised.rule == rule
+
+
+def refuting(claim: Invariant, player: Player) -> Fails:
+    """The failure in which this claim does not hold after the last step."""
+    return lambda run: not (run and run[-1].raised) and claim.refute(player.world_after(run)) is not None
+
+
+def failing_prefix(run: Moves, fails: Fails) -> Moves:
+    """The shortest prefix of the run that fails, or else all of it."""
+    return next((run[:end] for end in range(len(run)) if fails(run[:end])), run)
 
 
 class Shortener:
@@ -76,7 +92,7 @@ class Shortener:
             size = min(size, len(self.run)) // 2
 
     def _leave_out_steps(self) -> None:
-        """Each step with all that its messages caused, or else alone: another message may do as well."""
+        """Try to remove each step with its effects. If that fails, remove only the step: another message may do."""
         for place in reversed(range(len(self.run))):
             if place < len(self.run):
                 thread = self._with_consequences({place})

@@ -15,11 +15,24 @@ from itertools import product
 
 from consensus_lab.check.fuzz.replay import Move, Moves, Player, steps_of
 from consensus_lab.check.fuzz.shortening import Shortener
-from consensus_lab.check.fuzz.shrink import repairs
 from consensus_lab.kernel import Address, Decide, Invariant, Links, Violation
 from consensus_lab.kernel.service import ANSWERED, Asked, Waiting, stall
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.sim import Choice, Crash, Deliver, Drop, Fire, Pick, Submit, Sync, World, WorldStep
+from consensus_lab.sim import (
+    Choice,
+    Crash,
+    Deliver,
+    Drop,
+    Fire,
+    HealAll,
+    Pick,
+    Recover,
+    Resume,
+    Submit,
+    Sync,
+    World,
+    WorldStep,
+)
 
 LATENCY = 5_000
 """Microseconds that a message or a disk takes after the repair, on average."""
@@ -208,3 +221,11 @@ def _is_progress(move: Move) -> bool:
 def _is_fault_or_repair(choice: Choice) -> bool:
     """A message to a node that is down is lost, but that is no new fault."""
     return not isinstance(choice, Deliver | Fire | Sync | Submit | Drop)
+
+
+def repairs(world: World) -> list[Choice]:
+    """The choices that repair all faults: links are healed, nodes restarted or resumed."""
+    nodes: list[Choice] = [
+        Resume(me) if machine.up else Recover(me) for me, machine in world.machines.items() if not machine.running
+    ]
+    return [*([HealAll()] if world.network.cuts else []), *nodes]

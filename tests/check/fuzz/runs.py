@@ -5,7 +5,7 @@ from consensus_lab.check.fuzz.faults import start_faults
 from consensus_lab.check.fuzz.network import run_on_links_of
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.incremental.monitor import ClaimIndex
-from consensus_lab.sim import Pick
+from consensus_lab.sim import Pick, World
 
 
 def play_with_faults(
@@ -25,3 +25,12 @@ def play_with_faults(
         run.play()
     else:
         run.play_with_faults()
+
+
+def as_steps(cast, picks):
+    """These picks as steps of a `World`, which must allow each of them."""
+    world, steps = World.of(cast), []
+    for pick in picks:
+        steps.append(world.step(pick.choice, pick.at))
+        world = steps[-1].world
+    return steps

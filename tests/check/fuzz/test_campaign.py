@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from consensus_lab.check.engine import search
 from consensus_lab.check.fuzz import MENU, Campaign, cached_nodes, menu_of
 from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.check.fuzz.nodes import NodeState
@@ -22,14 +23,14 @@ from tests.alone import in_a_new_process
 
 PLAY_ONE = """
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.check.fuzz.report import as_steps
+from consensus_lab.check.fuzz.replay import Player, steps_of
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.mutants.paxos.acceptors import ForgetPromise
 cast = protocol("paxos").cast(acceptor=ForgetPromise)
 campaign = Campaign(cast, menu_of(cast))
 for seed in {before}:
     campaign.failure(seed)
-print("\\n".join(map(str, as_steps(cast, campaign.failure({seed}).trail))))
+print("\\n".join(map(str, steps_of(Player(cast).exactly(campaign.failure({seed}).trail)))))
 """
 
 
@@ -142,3 +143,15 @@ def count_what_a_discarded_cache_leaves() -> None:
 def remembered() -> int:
     """Objects in memory for the states of nodes."""
     return sum(isinstance(thing, NodeState | Observation) for thing in gc.get_objects())
+
+
+def test_frozen_objects_are_not_counted_again_for_each_seed(monkeypatch):
+    """`learn` grades in a process that has frozen its modules, and counting them takes longer than a seed."""
+    counts = []
+    monkeypatch.setattr(search, "_has_frozen_objects", False)
+    monkeypatch.setattr(gc, "get_freeze_count", lambda: counts.append(1) or 200_000)
+    monkeypatch.setattr(gc, "unfreeze", lambda: pytest.fail("what another has frozen must stay frozen"))
+    campaign = Campaign(paxos.cast(), ())
+    for seed in range(5):
+        assert campaign.run([seed]) is None
+    assert len(counts) == 1

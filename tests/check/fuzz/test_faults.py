@@ -8,7 +8,6 @@ import pytest
 from consensus_lab.check.fuzz import MENU, Campaign, Failure, investigate, menu_of
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import COUNTED, OF_DATAGRAMS, profile_of
-from consensus_lab.check.fuzz.report import as_steps
 from consensus_lab.check.fuzz.simulation import MOST_EVENTS_TO_CONVERGE
 from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
 from consensus_lab.kernel import Cast, Context, Invariant, View, invariant, message, upon
@@ -16,7 +15,7 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Accept
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.sim import Crash, Heal, Partition, Pick
-from tests.check.fuzz.runs import play_with_faults
+from tests.check.fuzz.runs import as_steps, play_with_faults
 
 VERBS = {
     "loss": {"drop"},

@@ -8,8 +8,9 @@ import pytest
 
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, investigate
+from consensus_lab.check.fuzz.replay import Player
 from consensus_lab.check.fuzz.report import searched
-from consensus_lab.check.fuzz.shrink import Replayer
+from consensus_lab.check.fuzz.shortening import failing_prefix, refuting
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.kernel import Cast
 from consensus_lab.mutants import bank
@@ -138,8 +139,9 @@ def test_a_shrunk_run_violates_the_same_claim_and_needs_every_step(mutant: str) 
     assert failure is not None
     story = investigate(cast, failure).story
     claim = next(claim for claim in cast.invariants if str(claim) in story.ending)
-    attempt = Replayer(cast).until_refuted(claim)
-    picks = [Pick(step.choice, step.now) for step in story.trace]
-    assert attempt(picks) is not None
+    player, picks = Player(cast), [Pick(step.choice, step.now) for step in story.trace]
+    fails = refuting(claim, player)
+    assert fails(player.exactly(picks))
     for index in range(len(picks)):
-        assert attempt(picks[:index] + picks[index + 1 :]) is None, f"'{picks[index].choice}' could be missed"
+        fewer = player.exactly(picks[:index] + picks[index + 1 :])
+        assert not fails(failing_prefix(fewer, fails)), f"'{picks[index].choice}' could be missed"

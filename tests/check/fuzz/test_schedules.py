@@ -9,7 +9,6 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.check.fuzz import KINDS, SCHEDULES, Campaign, Costs, Failure, Mix, Schedule, Stalled
 from consensus_lab.check.fuzz.fault_profile import AIMED, REACTIONS
-from consensus_lab.check.fuzz.report import as_steps
 from consensus_lab.check.incremental.observed import InternedSequence
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Process, Start, invariant, message, upon
@@ -18,6 +17,7 @@ from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import Crash, Fire, Pause, World
 from tests.check.fuzz import raft, raft_bugs
+from tests.check.fuzz.runs import as_steps
 
 REFUTED = {
     "CommitsOldTerm": (3, 10),

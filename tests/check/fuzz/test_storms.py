@@ -7,10 +7,11 @@ import pytest
 
 from consensus_lab.check.fuzz.storms import CrashPoint, FailedRun, Storms
 from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.grading.fast_runs import shortened
 from consensus_lab.kernel import Cast, Context, Process, Start, View, invariant, message, upon
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit, zab
-from consensus_lab.sim import Choice, Crash, Cut, Delay, Drop, Duplicate, Sync, World
+from consensus_lab.sim import Choice, Crash, Cut, Delay, Drop, Duplicate, Fire, Pick, Sync, World
 from consensus_lab.sim.conditions import CALM, STORMY, Conditions, read_conditions
 from consensus_lab.sim.faults import every_crash
 
@@ -136,3 +137,30 @@ def test_a_seed_is_always_the_same_run(first_seed: int) -> None:
 def test_without_faults_nothing_fails() -> None:
     for name, cast in CASTS.items():
         assert Storms(cast, CALM, (), PATIENCE).shortest_failure([(1, None)], 2_000) is None, name
+
+
+@dataclass
+class Napper(Process):
+    is_awake: bool = False
+
+    @upon(Start)
+    def sleep(self, start: Start, ctx: Context) -> None:
+        ctx.set_timer(Alarm(0), 1)
+
+    @upon(Alarm)
+    def wake(self, alarm: Alarm, ctx: Context) -> None:
+        self.is_awake = True
+
+
+@invariant("Asleep", "c sleeps")
+def c_sleeps(view: View) -> str | None:
+    return "c is awake" if view.processes["c"].is_awake else None
+
+
+@pytest.mark.parametrize(("clock", "seconds"), [(2.0, 0.5), (0.5, 2.0)])
+def test_in_a_shortened_run_a_timer_fires_by_the_clock_of_its_node(clock: float, seconds: float) -> None:
+    cast = Cast("sleepers", {me: Napper() for me in "abc"}, invariants=(c_sleeps,))
+    conditions = Conditions(clocks={"a": 4.0, "b": 4.0, "c": clock})
+    failed = Storms(cast, conditions, (), PATIENCE).shortest_failure([(1, None)], 100)
+    assert len(failed.picks) == 3
+    assert shortened(cast, failed, conditions).picks == (Pick(Fire("c", Alarm(0)), seconds * MICROSECOND),)
