@@ -1,30 +1,24 @@
-"""The checks for the lessons about using ZooKeeper: search all schedules of a recipe, and compare a class with the
-library.
+"""The checks for the lessons about using ZooKeeper: the clients of a story, and a search of all their schedules.
 
-A recipe is a class with a coroutine `play(zk)`, which two or more clients run on the real server, simulated. A rule
-of the server or the client is asked the same questions as the library's own, and must give the same answers.
+A recipe is a class with a coroutine `play(zk)`, which two or more clients run on the real server, simulated.
 """
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Iterable
-from contextlib import suppress
-from typing import Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from consensus_lab.check import Falsified, explore
-from consensus_lab.grading.exercise_checks import script, trace_of
-from consensus_lab.grading.findings import Finding, NotWritten, Refuted, overridden_by, rule_that_raised
+from consensus_lab.grading.exercise_checks import script
+from consensus_lab.grading.findings import Finding, NotWritten, overridden_by, rule_that_raised
 from consensus_lab.grading.judged import tally
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.invariant import View
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.sim import Deliver, RuleFailed
+from consensus_lab.old_names import names_of
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.claims import clients_of
-from consensus_lab.zookeeper.simulation.messages import Event
-from consensus_lab.zookeeper.wire.errors import KeeperError
 
 CALM = "run for 60 s"
 LIBRARY = "consensus_lab."
@@ -69,67 +63,13 @@ def _waits_for_its_watches() -> Invariant:
     """A loop that sets a watch and does not wait for it has states without end, so no search would end."""
 
     def check(view: View) -> str | None:
-        told = "{client} has set {count} watches at {place}; is an await missing?"
+        sentence = "{client} has set {count} watches at {place}; is an await missing?"
         for address, client in clients_of(view).items():
             if client.view.watchers > MOST_WATCHERS:
-                return tr(told, client=address, count=client.view.watchers, place=client.view.place)
+                return tr(sentence, client=address, count=client.view.watchers, place=client.view.place)
         return None
 
     return Invariant("WAITS", tr("a recipe waits for the watches that it sets"), check)
-
-
-def same_answers(kind: type, ask: Callable[[Any, Any], Any], questions: Iterable[Any], *, rule: str = "") -> None:
-    """Compare a student's class with ZooKeeper's class: `ask(kind, question)` gives the answer of a class. `rule` names
-    the method that is asked, if the class has several.
-
-    Raises Refuted at the first question to which the answers differ, and NotWritten.
-    """
-    __tracebackhide__ = True
-    library = next(base for base in kind.__mro__[1:] if base.__module__.startswith(LIBRARY))
-    if hasattr(sys.modules.get(kind.__module__), PROBE):
-        questions = list(questions)
-        _each_calls_the_rule(kind, ask, questions)
-    for question in questions:
-        expected = _answer(ask, library, question, trusted=True)
-        given = _answer(ask, kind, question)
-        if given != expected:
-            raise Refuted(
-                tr(
-                    "{rule} makes it {given}, where ZooKeeper has {expected}\n  {asked} {question}",
-                    rule=f"{kind.__name__}.{rule}" if rule else overridden_by(kind),
-                    given=given,
-                    expected=expected,
-                    asked=tr(ASKED),
-                    question=question,
-                )
-            )
-
-
-def _each_calls_the_rule(kind: type, ask: Callable[[Any, Any], Any], questions: Iterable[Any]) -> None:
-    """Raise Refuted for a question that is answered although the rule is not written: every answer would pass it."""
-    for question in questions:
-        with suppress(NotWritten):
-            _answer(ask, kind, question)
-            raise Refuted(tr("this case never calls {rule}: {question}", rule=overridden_by(kind), question=question))
-
-
-def _answer(ask: Callable[[Any, Any], Any], kind: type, question: Any, *, trusted: bool = False) -> str:
-    """The result or the error, as text. If a `trusted` class raises one of Python's own errors, the test is wrong, and
-    every class would get the same error.
-    """
-    __tracebackhide__ = True
-    try:
-        return repr(ask(kind, question))
-    except NotImplementedError as error:
-        raise not_written(error, question) from None
-    except RuleFailed as failed:
-        if isinstance(failed.__cause__, NotImplementedError):
-            raise not_written(failed.__cause__, question) from None
-        return str(failed)
-    except Exception as error:
-        if trusted and type(error).__module__ == "builtins":
-            raise
-        return " ".join([type(error).__name__, *map(str, error.args if isinstance(error, KeeperError) else ())])
 
 
 def not_written(asks: NotImplementedError, question: object) -> NotWritten:
@@ -145,8 +85,5 @@ def not_written(asks: NotImplementedError, question: object) -> NotWritten:
     )
 
 
-def events_heard(recipe: type, number: int) -> int:
-    """The number of watch events until all clients have finished, in a run without faults."""
-    __tracebackhide__ = True
-    trace = trace_of(clients(recipe, number), CALM)
-    return sum(isinstance(step.choice, Deliver) and isinstance(step.choice.message, Event) for step in trace)
+if not TYPE_CHECKING:
+    __getattr__ = names_of(__name__)  # 0.2.0 had `same_answers` and `events_heard` here

@@ -23,9 +23,7 @@ from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of
 
 EARLIER = {
-    "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": (
-        "consensus_lab.zookeeper.simulation.earlier_recipes:OneRoundBarrier"
-    )
+    "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": "consensus_lab.old_versions.recipes:OneRoundBarrier"
 }
 """Our classes that take other steps than in a released version, and where that version's class is kept."""
 

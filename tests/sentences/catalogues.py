@@ -47,7 +47,7 @@ AREAS: dict[str, Callable[[], Iterable[Sentence]]] = {
     "player": of_player,
     "site": of_site,
     "client_api": lambda: (Sentence(text, "a docstring of the client") for text in summaries()),
-    "grader": partial(of_code, "grading"),
+    "grader": partial(of_code, "grading", "old_versions"),
 }
 """The files of a language, and where their sentences come from."""
 

@@ -1,5 +1,5 @@
-"""ZooKeeper's real server with a disk that writes only when the test tells it to. So a test sees what is answered
-before and after a write.
+"""ZooKeeper's real server with a disk that writes only when the test tells it to, so that the test sees what is
+answered before and after a write. Lesson 15 of 0.2.0 uses it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class SlowDisk(LiveServer):
 
     def ask(self, client: str, word: Any) -> list[str]:
         """A client sends a request. Returns the answers that the server sends at once."""
-        return [f"{to}: {said}" for to, said in self.tell(Received(client, word)).said]
+        return [f"{to}: {word}" for to, word in self.tell(Received(client, word)).said]
 
 
 def told(part: type, steps: tuple[Any, ...]) -> list[list[str]]:

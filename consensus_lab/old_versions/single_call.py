@@ -17,9 +17,9 @@ from enum import Enum
 from functools import partial
 from typing import Any
 
-from consensus_lab.grading.recipe_checks import same_answers
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.language.sentences import translated
+from consensus_lab.old_versions.comparing import same_answers
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.live_client import LiveClient
@@ -67,13 +67,13 @@ def same_results(kind: type, call: Call, cases: Iterable[Case], *, data: Iterabl
 
 def _result(call: Call, paths: tuple[str, ...], kind: type, case: Case) -> str:
     run = _Run(partial(call, kind), case)
-    told = run.after(())
+    states = run.after(())
     for requests in case.then:
         if not run.client.ended:
-            told += f" -> {run.after(requests)}"
+            states += f" -> {run.after(requests)}"
     nodes = run.server.view().nodes
     data = {node.path: repr(node.data) + " (ephemeral)" * bool(node.owner) for node in nodes}
-    return "; ".join([told, *(f"{path} = {data.get(path)}" for path in paths)])
+    return "; ".join([states, *(f"{path} = {data.get(path)}" for path in paths)])
 
 
 class _Run:
