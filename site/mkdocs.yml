@@ -139,6 +139,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - The client's API: client-api.md
       - Scenario files: scenario-files.md
       - The kernel: kernel.md
+      - The public API: public-api.md
       - Measurements: measurements.md
       - Glossary: glossary.md
       - Reading list: reading.md

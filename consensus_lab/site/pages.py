@@ -20,6 +20,7 @@ from consensus_lab.site.home import cluster_figure, cluster_files
 from consensus_lab.site.linearizability import history_figure
 from consensus_lab.site.page_frame import framed
 from consensus_lab.site.promises import invariant_list, judged_history
+from consensus_lab.site.public_api import public_names
 from consensus_lab.site.recordings import recorded
 from consensus_lab.site.reference import command_list, kernel_reference
 from consensus_lab.site.shell_figure import shell_figure
@@ -50,6 +51,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "commands": command_list,
     "kernel": kernel_reference,
     "api": api_reference,  # a GROUP of the calls of ZooKeeper's client
+    "public": public_names,  # a PART of public_api.toml
 }
 
 

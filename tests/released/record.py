@@ -1,31 +1,22 @@
-"""Record what a version offers: its `commands` and options, the `names` that programs import, and its `modules`.
+"""Record what a version offers: its `commands` and options, its public `names`, and the `members` of its classes.
 
-For a new release run this with the package on PYTHONPATH, and keep what it prints beside the files of that release.
+For a new release, run `python -m tests.released.record KIND > tests/released/VERSION/KIND.txt` for each of the three.
+The names are those of `consensus_lab/public_api.toml`. Versions up to 0.3.0 had no such list, so their records hold
+every name that a page or a lesson mentioned, and the path of every module.
 """
 
-import ast
 import importlib
 import inspect
-import pkgutil
-import re
 import sys
-from collections import defaultdict
 from collections.abc import Iterator
 from enum import EnumType
-from pathlib import Path
 
 import click
 
-import consensus_lab
 from consensus_lab.cli import main
+from consensus_lab.site.public_api import declared
 
-REPOSITORY = Path(consensus_lab.__file__).resolve().parents[1]
-READ_BY_USERS = ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "lessons", "site/pages")
-IMPORT = re.compile(
-    r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.MULTILINE
-)
-A_FILE = re.compile(r"\b((?:[a-z_]+/)*[a-z_]+)\.py")
-A_NAME = re.compile(r"`@?([A-Za-z]\w*)")
+PUBLIC = {module: names for part in declared().values() for module, names in part.items()}
 
 
 def commands(command: click.Command = main, path: str = "") -> Iterator[str]:
@@ -43,51 +34,24 @@ def commands(command: click.Command = main, path: str = "") -> Iterator[str]:
 
 def names() -> Iterator[str]:
     """`consensus_lab.kernel.quorum majority(members)`: a module, a name in it, and the parameters if it has any."""
-    for module, offered in sorted(offers().items()):
+    for module, offered in sorted(PUBLIC.items()):
         yield module
         yield from (f"{module} {name}{signature(module, name)}" for name in sorted(offered))
 
 
-def modules() -> Iterator[str]:
-    """Every path that can be imported, also those that no page names."""
-    found = (module.name for module in pkgutil.walk_packages(consensus_lab.__path__, "consensus_lab."))
-    return (name for name in found if not name.endswith("__main__"))
+def members() -> Iterator[str]:
+    """`consensus_lab.kernel Cast addresses clients ...`: a module, a class in it, and its methods and fields."""
+    for module, offered in sorted(PUBLIC.items()):
+        for name in sorted(offered):
+            if found := members_of(getattr(importlib.import_module(module), name)):
+                yield " ".join([module, name, *sorted(found)])
 
 
-def offers() -> dict[str, set[str]]:
-    """Each module that users were told of, with the names that they were told of and those in its `__all__`."""
-    found: dict[str, set[str]] = defaultdict(set)
-    for module in pkgutil.walk_packages(consensus_lab.__path__, "consensus_lab."):
-        if not module.name.endswith("__main__") and hasattr(
-            imported := importlib.import_module(module.name), "__all__"
-        ):
-            found[module.name].update(imported.__all__)
-    for place in READ_BY_USERS:
-        root = REPOSITORY / place
-        for path in [root] if root.is_file() else [*root.rglob("*.md"), *root.rglob("*.py")]:
-            for module, name in told(path.read_text("utf-8")):
-                found[module].update(name)
-    return found
-
-
-def told(text: str) -> Iterator[tuple[str, set[str]]]:
-    """What a text imports, and the modules whose files it names, with the names that stand on the same line."""
-    for statement in IMPORT.findall(text):
-        for node in ast.parse(statement).body:
-            if isinstance(node, ast.ImportFrom):
-                yield node.module, {alias.name for alias in node.names}
-            else:
-                yield from ((alias.name, set()) for alias in node.names)
-    for line in text.splitlines():
-        for file in A_FILE.findall(line):
-            module = "consensus_lab." + file.removeprefix("consensus_lab/").removesuffix("/__init__").replace("/", ".")
-            if (REPOSITORY / "consensus_lab" / f"{file}.py").exists():
-                there = vars(importlib.import_module(module))
-                yield module, {name for name in A_NAME.findall(line) if name in there and is_from(module, there[name])}
-
-
-def is_from(module: str, value: object) -> bool:
-    return getattr(value, "__module__", module) == module
+def members_of(kind: object) -> set[str]:
+    """The methods, properties and declared fields that a class has from this package, without the private ones."""
+    bases = kind.__mro__ if inspect.isclass(kind) else ()
+    ours = [base for base in bases if base.__module__.startswith("consensus_lab")]
+    return {name for base in ours for name in (*vars(base), *inspect.get_annotations(base)) if name[0] != "_"}
 
 
 def signature(module: str, name: str) -> str:
@@ -108,4 +72,4 @@ def shortened(parameter: inspect.Parameter) -> inspect.Parameter:
 
 
 if __name__ == "__main__":
-    print("\n".join({"commands": commands, "names": names, "modules": modules}[sys.argv[1]]()))
+    print("\n".join({"commands": commands, "names": names, "members": members}[sys.argv[1]]()))

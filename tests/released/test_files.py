@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.serve.storage.recovery import recover
 
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
+THIRD = STORED.with_name("0.3.0")
 TRACES = sorted([*STORED.parent.glob("*/traces/*.trace"), *STORED.glob("lesson/.consensus-lab/*.trace")])
 
 
@@ -71,9 +72,10 @@ def test_the_recordings_of_an_ensemble_become_the_run_that_they_were():
     assert len(merged.trace) == len(stored.lines)
 
 
-def test_a_pack_holds_its_student_and_her_answers():
-    pack = read_pack(SECOND / "ada-15_server.zip")
-    assert (pack.student, pack.lesson) == ("ada", "15_server")
+@pytest.mark.parametrize(("release", "lesson"), [(SECOND, "15_server"), (THIRD, "20_commit")], ids=["0.2.0", "0.3.0"])
+def test_a_pack_holds_its_student_and_her_answers(release: Path, lesson: str):
+    pack = read_pack(release / f"ada-{lesson}.zip")
+    assert (pack.student, pack.lesson) == ("ada", lesson)
 
 
 def test_the_settings_of_the_screen_are_read():

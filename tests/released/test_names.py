@@ -1,5 +1,6 @@
 """What programs imported from a released version is still there, and takes the same arguments."""
 
+import importlib
 import inspect
 import re
 from collections import defaultdict
@@ -9,6 +10,7 @@ import pytest
 
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.released.conftest import RELEASES
+from tests.released.record import members_of
 
 RESULTS = {"Failure", "Finding"}
 """Only the package makes these: their fields can be read by the old names, which is enough."""
@@ -63,6 +65,17 @@ def accepts(now: inspect.Signature, before: inspect.Signature) -> None:
     assert [name for name, one in now.parameters.items() if one.kind.value < 2][: len(positional)] == positional
     if not any(one.kind is one.VAR_KEYWORD for one in now.parameters.values()):
         assert set(before.parameters) <= set(now.parameters)
+
+
+def test_each_public_class_still_has_its_methods_and_fields():
+    files = [file for release in RELEASES for file in release.glob("members.txt")]
+    lines = [line for file in files for line in file.read_text("utf-8").splitlines()]
+    assert lines
+    lost = {
+        f"{module}.{name}": set(members) - members_of(getattr(importlib.import_module(module), name))
+        for module, name, *members in map(str.split, lines)
+    }
+    assert {name: members for name, members in lost.items() if members} == {}
 
 
 def test_a_star_imports_everything_from_an_old_path():

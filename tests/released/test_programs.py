@@ -13,6 +13,7 @@ pytestmark = pytest.mark.long
 
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
+THIRD = STORED.with_name("0.3.0")
 
 
 def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
@@ -57,12 +58,25 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
     assert ran.returncode == 0, ran.stdout
 
 
-def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path):
+def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
+    project = Path(shutil.copytree(THIRD / "project", tmp_path / "project"))
+    assert "1/6 passed" in run("-m", "consensus_lab", "learn", "list", folder=project).stdout
+    assert "1 more: ask again." in run("-m", "consensus_lab", "learn", "hint", ".", "2", folder=project).stdout
+    graded = run("-m", "consensus_lab", "grade", ".", "1", folder=project)
+    assert (graded.returncode, "15 of 15 points" in graded.stdout) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("stored", "options"),
+    [(SECOND / "ensemble", ()), (THIRD / "log_ensemble", ("--log", "multi-paxos"))],
+    ids=["0.2.0", "0.3.0 on a log"],
+)
+def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path, stored: Path, options: tuple[str, ...]):
     """The logs are stored without most of the zeros at their ends."""
-    folder = shutil.copytree(SECOND / "ensemble", tmp_path / "ensemble")
+    folder = shutil.copytree(stored, tmp_path / "ensemble")
     port = first_of_free_ports(3)
     words = [sys.executable, "-m", "consensus_lab", "zk", "ensemble", "--port", str(port), "--data", str(folder)]
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ensemble:
+    with subprocess.Popen([*words, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ensemble:
         try:
             assert any(": leader" in line for line in ensemble.stdout)
             asked = ("zk", "shell", f"127.0.0.1:{port}", "-c", "get /app", "-c", "ls /app")

@@ -1,0 +1,67 @@
+"""The declared API exists, and has all that users are shown or given to start from."""
+
+import ast
+import importlib
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from consensus_lab import kernel
+from consensus_lab.site import client_api, reference
+from consensus_lab.site.public_api import declared, public_names
+from tests.conftest import REPO
+from tests.released.record import PUBLIC
+
+READ_BY_USERS = {
+    "pages": ("README.md", "site/pages/*.md", "site/zh/*.md", "site/lessons/*.md"),
+    "exercises": ("lessons/*/exercise.py", "lessons/*/solution*.py", "lessons/*/conftest.py", "lessons/*/*.md"),
+    "templates": ("consensus_lab/cli/templates/**/*.txt",),
+}
+IMPORT = re.compile(r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.M)
+
+
+def private_imports(text: str) -> Iterator[str]:
+    """What a text imports that is neither a public name nor a module with public names."""
+    for statement in IMPORT.findall(text):
+        node = ast.parse(statement).body[0]
+        module = getattr(node, "module", None)
+        for alias in node.names:
+            path = f"{module}.{alias.name}" if module else alias.name
+            if alias.name not in PUBLIC.get(module, ()) and path not in PUBLIC:
+                yield path
+
+
+def test_a_private_import_is_noticed():
+    text = "from consensus_lab.kernel import upon, helper\n    import consensus_lab.sim.draft\n"
+    assert list(private_imports(text)) == ["consensus_lab.kernel.helper", "consensus_lab.sim.draft"]
+
+
+@pytest.mark.parametrize("kind", READ_BY_USERS)
+def test_users_are_shown_only_public_names(kind: str):
+    files = [file for pattern in READ_BY_USERS[kind] for file in REPO.glob(pattern)]
+    assert files
+    found = {str(file.relative_to(REPO)): list(private_imports(file.read_text("utf-8"))) for file in files}
+    assert {file: names for file, names in found.items() if names} == {}
+
+
+def test_all_that_the_other_pages_of_the_reference_explain_is_public():
+    explained = {*kernel.__all__, *(name for names in reference.TOPICS.values() for name in names)}
+    assert explained <= {*PUBLIC["consensus_lab.kernel"], *PUBLIC["consensus_lab.kernel.client"]}
+    for group in client_api.GROUPS.values():
+        for place in group.keys() - client_api.PREFIXES.keys():
+            names = {name.partition(".")[0] for name in group[place].split()}
+            assert names <= set(PUBLIC[f"consensus_lab.zookeeper.{place}"])
+
+
+def test_no_module_is_listed_twice():
+    assert sum(map(len, declared().values())) == len(PUBLIC)
+
+
+@pytest.mark.parametrize("part", declared())
+def test_each_name_exists_in_a_present_module_and_stands_on_the_page(part: str):
+    assert f"<!-- public: {part} -->" in (REPO / "site" / "pages" / "public-api.md").read_text("utf-8")
+    page = public_names(part)
+    for module, names in declared()[part].items():
+        assert importlib.import_module(module).__spec__.origin, f"{module} is an old path"
+        assert set(names) <= set(re.findall(r"`(\w+)", page.partition(f"`{module}`")[2]))
