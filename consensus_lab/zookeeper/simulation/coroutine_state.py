@@ -2,32 +2,62 @@
 
 Two runs of one recipe that are at the same line with equal values continue in the same way, whatever happened before.
 The values on the frame's stack count, too, such as the position of a loop or half of a sum. They are found through the
-garbage collector, which must know all references of a frame. Objects that cannot be compared by their value raise
-`Incomparable`.
+garbage collector. How much it shows depends on the interpreter, so `visibility` tries that out. Whatever may have
+hidden state raises `Incomparable`, and `object_state` then tells states apart by their past.
 """
 
 from __future__ import annotations
 
 import gc
 import types
-from collections import deque
-from collections.abc import Callable, Hashable, Iterable
+from collections import Counter, deque
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import suppress
 from enum import Enum
-from functools import partial
+from functools import cache, lru_cache, partial
 from typing import Any
 
+from consensus_lab.zookeeper.simulation.frame_probes import pairs_of_states
+from consensus_lab.zookeeper.simulation.object_state import Incomparable
+
 PLAIN = frozenset({type(None), str, int, bytes, bool, float, complex, range})
-LEAVES = (type, types.BuiltinFunctionType, types.ModuleType, types.CodeType, Enum)
+LEAVES = (type, types.ModuleType, types.CodeType, Enum)
 FRAMES = {
     types.CoroutineType: ("cr_code", "cr_frame"),
     types.GeneratorType: ("gi_code", "gi_frame"),
     types.AsyncGeneratorType: ("ag_code", "ag_frame"),
 }
 """The types of objects with a frame, and the names of the attributes with their code and frame."""
+VIEWS = ("dict_keys", "dict_values", "dict_items", "coroutine_wrapper", "async_generator_asend")
+"""The types whose objects only pass on to another object."""
+IMMUTABLE_TYPE = 1 << 8
+"""The flag of a class that no class written in Python has."""
 
 
-class Incomparable(Exception):
-    """Objects of this type cannot be compared."""
+class Visibility(Enum):
+    """How much of a waiting frame the garbage collector shows."""
+
+    ALL = "all"
+    NO_POSITIONS = "no positions"  # a loop may keep its iterable on the stack, with a position that is not shown
+    UNKNOWN = "unknown"
+
+
+@cache
+def visibility() -> Visibility:
+    """The best assumption under which no probe's two states look equal."""
+    for assumed in (Visibility.ALL, Visibility.NO_POSITIONS):
+        if not [pair for pair in pairs_of_states() if _look_equal(*pair, assumed)]:
+            return assumed
+    return Visibility.UNKNOWN
+
+
+def _look_equal(one: object, other: object, assumed: Visibility) -> bool:
+    try:
+        return ValueFreezer(assumed=assumed).freeze(one) == ValueFreezer(assumed=assumed).freeze(other)
+    except Incomparable:
+        return False
+    except Exception:  # this interpreter's frames are not built as expected
+        return True
 
 
 class ValueFreezer:
@@ -35,7 +65,8 @@ class ValueFreezer:
     compared by identity, such as the client that a recipe gets.
     """
 
-    def __init__(self, known: Iterable[tuple[object, str]] = ()) -> None:
+    def __init__(self, known: Iterable[tuple[object, str]] = (), assumed: Visibility | None = None) -> None:
+        self._visibility = assumed or visibility()
         self._seen: dict[int, Hashable] = {id(value): name for value, name in known}
         self._kept: list[object] = []  # keep the objects, or Python gives their id to others
 
@@ -53,10 +84,15 @@ class ValueFreezer:
             self._kept.append(value)
         for base in kind.__mro__:
             if base in PARTS:
-                return kind, PARTS[base](self, value)
+                return kind, PARTS[base](self, value), None if kind is base else self._attributes(value)
+        if not any(map(_is_built_in, kind.__mro__[:-1])):
+            return kind, self._attributes(value)
+        if kind.__name__ in VIEWS and (viewed := gc.get_referents(value)):
+            return kind, self._all(viewed)
         if kind.__name__.endswith("iterator"):
-            return kind.__name__, self._all(value.__reduce__()[1:])
-        return kind, self._object(value)
+            with suppress(TypeError):  # it cannot be pickled
+                return kind, self._all(value.__reduce__()[1:])
+        raise Incomparable(kind.__name__)
 
     def _all(self, values: Iterable[Any]) -> Hashable:
         return tuple(map(self.freeze, values))
@@ -71,12 +107,21 @@ class ValueFreezer:
         code, frame = (getattr(value, name) for name in FRAMES[type(value)])
         if frame is None:
             return code, "ended"
-        around = (frame.f_globals, frame.f_builtins, code, frame)
-        held = [part for part in gc.get_referents(value) if not any(part is other for other in around)]
-        return code, frame.f_lasti, self._all(part for part in held if getattr(part, "__code__", None) is not code)
+        if self._visibility is Visibility.UNKNOWN:
+            raise Incomparable("a frame")
+        variables = frame.f_locals
+        bound = dict(variables)  # the collector skips a variable without a value, and does not say which
+        if type(variables) is dict:
+            variables.clear()  # before 3.13 this is a copy, which would keep old values alive
+        around = {id(frame.f_globals), id(frame.f_builtins), id(code), id(frame), id(variables)}
+        held = [part for part in gc.get_referents(value) if id(part) not in around]
+        if self._visibility is Visibility.NO_POSITIONS and _may_be_in_a_loop(value, code, bound, held):
+            raise Incomparable("a loop")
+        parts = self._all(part for part in held if getattr(part, "__code__", None) is not code)
+        return code, frame.f_lasti, frozenset(bound), parts
 
     def _function(self, value: types.FunctionType) -> Hashable:
-        return value.__code__, self._all((value.__defaults__, value.__closure__))
+        return value.__code__, self._all((value.__defaults__, value.__kwdefaults__, value.__closure__))
 
     def _cell(self, value: types.CellType) -> Hashable:
         try:
@@ -84,18 +129,31 @@ class ValueFreezer:
         except ValueError:
             return "empty"
 
-    def _object(self, value: Any) -> Hashable:
-        """An object of a class written in Python: its attributes, by name.
-
-        Objects of other classes may have hidden state.
-        """
-        made_by: Any = type(value).__new__
-        if isinstance(made_by, types.BuiltinFunctionType) and made_by is not object.__new__:
-            raise Incomparable(type(value).__name__)
-        slots = [name for base in type(value).__mro__ for name in getattr(base, "__slots__", ())]
+    def _attributes(self, value: Any) -> Hashable:
         parts = dict(getattr(value, "__dict__", {}))
-        parts |= {name: getattr(value, name) for name in slots if hasattr(value, name)}
+        parts |= {name: getattr(value, name) for name in _slots(type(value)) if hasattr(value, name)}
         return tuple((name, self.freeze(part)) for name, part in sorted(parts.items()))
+
+
+def _may_be_in_a_loop(value: Any, code: types.CodeType, bound: dict[str, Any], held: list[Any]) -> bool:
+    """Whether something on the frame's stack is iterable, and no iterator. The stack is all but names and variables."""
+    cells = code.co_cellvars + code.co_freevars  # of these the frame holds the cell, and not the value
+    named = [value.__name__, value.__qualname__, *(part for name, part in bound.items() if name not in cells)]
+    stack = Counter(map(id, held)) - Counter(map(id, named))
+    return any(id(part) in stack and isinstance(part, Iterable) and not isinstance(part, Iterator) for part in held)
+
+
+@lru_cache(maxsize=1024)
+def _is_built_in(kind: type) -> bool:
+    """Whether objects of this class may have state besides their attributes."""
+    return bool(kind.__flags__ & IMMUTABLE_TYPE) or isinstance(vars(kind).get("__new__"), types.BuiltinFunctionType)
+
+
+@lru_cache(maxsize=1024)
+def _slots(kind: type) -> list[str]:
+    """The slots that the class and its bases declare, under the names that they really have."""
+    members = (member for base in kind.__mro__ if "__slots__" in vars(base) for member in vars(base).items())
+    return [name for name, member in members if isinstance(member, types.MemberDescriptorType)]
 
 
 PARTS: dict[type, Callable[[ValueFreezer, Any], Hashable]] = {
@@ -105,6 +163,7 @@ PARTS: dict[type, Callable[[ValueFreezer, Any], Hashable]] = {
     **dict.fromkeys(FRAMES, ValueFreezer._frame),
     dict: lambda self, value: self._all(value.items()),
     types.MethodType: lambda self, value: self._all((value.__func__, value.__self__)),
+    types.BuiltinFunctionType: lambda self, value: (value.__qualname__, self.freeze(value.__self__)),
     types.FunctionType: ValueFreezer._function,
     types.CellType: ValueFreezer._cell,
     partial: lambda self, value: self._all((value.func, value.args, value.keywords)),

@@ -23,7 +23,7 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.simulation import recipe_errors
 from consensus_lab.zookeeper.simulation.client_view import ClientView, Line, Outcome
-from consensus_lab.zookeeper.simulation.coroutine_state import Incomparable, ValueFreezer
+from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer
 from consensus_lab.zookeeper.simulation.messages import (
     Connect,
     Connected,
@@ -306,19 +306,14 @@ class LiveClient:
     # -- as a value --------------------------------------------------------------------------------------------------
 
     def state(self) -> tuple[ClientView, Hashable]:
-        """Its visible state, and everything else on which its next steps depend."""
+        """Its visible state, and everything else on which its next steps depend. May raise Incomparable."""
         freezer = ValueFreezer([(self, "client"), (self.zk, "zk"), (self.cnxn, "cnxn"), (self.send_thread, "send")])
-        try:
-            hidden: Hashable = (
-                freezer.freeze(self._coroutine),
-                tuple(
-                    self._packet(packet, freezer) for packet in (*self.cnxn.pending_queue, *self.cnxn.outgoing_queue)
-                ),
-                self._watchers(freezer),
-                freezer.freeze((self._sleeping, self._turn, self._writing, self._restarted)),
-            )
-        except Incomparable:
-            hidden = tuple(self.heard)  # objects that cannot be compared are distinguished by their past messages
+        hidden = (
+            freezer.freeze(self._coroutine),
+            tuple(self._packet(packet, freezer) for packet in (*self.cnxn.pending_queue, *self.cnxn.outgoing_queue)),
+            self._watchers(freezer),
+            freezer.freeze((self._sleeping, self._turn, self._writing, self._restarted)),
+        )
         return self.view(), (hidden, self.me, self.connection, self._greeting, self._answered, self.cnxn.last_zxid)
 
     @staticmethod

@@ -4,12 +4,27 @@ A coroutine or a whole server cannot be copied. But it can be created again, and
 latest state of a run uses the existing object. If a run goes back to an earlier state, a new object is created for it.
 Two states are equal if the object will behave in the same way in both. The object's method `state()` returns the
 values that decide this.
+
+If it cannot, the state is the last one that it could describe, together with all messages since. That is safe, because
+the same messages have the same result. But states that are really equal may then count as different, so a search takes
+longer. If a run can stay in such states for ever, the search reaches its limit, and says that it has proved nothing.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+
+
+class Incomparable(Exception):
+    """An object may have state that cannot be seen."""
+
+
+class Past(NamedTuple):
+    """Stands for the hidden part of a state that cannot be compared."""
+
+    start: Hashable  # the last state that could
+    words: tuple[Any, ...]
 
 
 class Replayable(Protocol):
@@ -19,7 +34,10 @@ class Replayable(Protocol):
         """Handle a message. Returns the outcome."""
 
     def state(self) -> tuple[Any, Hashable]:
-        """Its visible state, and everything else on which its next steps depend."""
+        """Its visible state, and everything else on which its next steps depend. May raise Incomparable."""
+
+    def view(self) -> Any:
+        """Its visible state."""
 
     def check(self, expected: Any) -> None:
         """It was made again: raise an error if it does not stand as it stood before."""
@@ -53,8 +71,18 @@ class ObjectState(Generic[T]):
             self._look(self._live)
 
     def _look(self, live: T) -> None:
-        self.state = live.state()
+        try:
+            self.state = live.state()
+        except Incomparable:
+            self.state = live.view(), self._past()
         self._hash = hash(self.state)
+
+    def _past(self) -> Past:
+        if self._before is None:
+            return Past(None, ())
+        before: tuple[Any, Hashable] = self._before.state
+        start, words = before[1] if isinstance(before[1], Past) else (before, ())
+        return Past(start, (*words, self._word))
 
     def tell(self, word: Any) -> tuple[ObjectState[T], Any]:
         """The state after this message, and the outcome."""

@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+import gc
+import re
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import nullcontext
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from consensus_lab.zookeeper.simulation.coroutine_state import Incomparable, ValueFreezer
+from consensus_lab.check import Falsified, NotProved, explore
+from consensus_lab.zookeeper.client import again, enter, leave
+from consensus_lab.zookeeper.simulation import cast, claims, coroutine_state
+from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer, Visibility, visibility
+from consensus_lab.zookeeper.simulation.object_state import Incomparable
 from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
 
 Asking = Callable[[], PendingAnswer]
@@ -24,9 +32,10 @@ def state_of(recipe: Recipe, *answers: Any) -> Any:
         else:
             promise.set_result(answer)
         promise = coroutine.send(None)
-    where = ValueFreezer().freeze(coroutine)
-    coroutine.close()
-    return where
+    try:
+        return ValueFreezer().freeze(coroutine)
+    finally:
+        coroutine.close()
 
 
 async def loops(ask: Asking) -> None:
@@ -61,11 +70,71 @@ async def keeps(ask: Asking) -> None:
     known.clear()
 
 
+async def binds(ask: Asking) -> object:
+    if await ask():
+        one = 0
+    else:
+        other = 0
+    await ask()
+    return one, other
+
+
+class Private:
+    __slots__ = ("__value",)
+
+    def __init__(self, value: object) -> None:
+        self.__value = value
+
+
+def marked(kind: type, mark: object) -> object:
+    made = kind()
+    made.mark = mark
+    return made
+
+
+class Marked(list[int]):
+    pass
+
+
+HIDING: dict[str, Callable[[int], object]] = {
+    "a view of a dict": lambda number: {number: 0}.keys(),
+    "a match": lambda number: re.match(".", str(number)),
+    "a method of a list": lambda number: [number].pop,
+    "a method of an iterator": lambda number: iter([number]).__next__,
+    "an iterator that cannot be pickled": lambda number: iter(memoryview(bytes([number]))),
+    "a private slot": Private,
+    "a keyword's default": lambda number: lambda *, given=number: given,
+    "an attribute of an error": lambda number: [marked(ValueError, number)],
+    "an attribute of a list": lambda number: marked(Marked, number),
+}
+
+
+def differ(recipe: Recipe, one: tuple[Any, ...], other: tuple[Any, ...]) -> bool:
+    """Whether a search tells the states after these answers apart: by their values, or else by their past."""
+    try:
+        return state_of(recipe, *one) != state_of(recipe, *other)
+    except Incomparable:
+        return True
+
+
+@pytest.mark.parametrize("hide", HIDING.values(), ids=HIDING)
+def test_no_object_hides_a_difference(hide: Callable[[int], object]) -> None:
+    assert differ(keeps, (hide(1),), (hide(2),))
+
+
+def test_a_change_behind_a_built_in_method_is_seen() -> None:
+    pop = [1, 2].pop
+    before = state_of(keeps, pop)
+    pop()
+    assert state_of(keeps, pop) != before
+
+
 @pytest.mark.parametrize(
     ("recipe", "one", "other"),
     [
         (loops, (None,), (None, None)),
         (adds, (1,), (2,)),
+        (binds, (True,), (False,)),
         (shares, (True,), (False,)),
         (handles, (ValueError("a"),), (ValueError("b"),)),
         (keeps, ([1],), ([2],)),
@@ -74,10 +143,10 @@ async def keeps(ask: Asking) -> None:
     ],
 )
 def test_different_states_are_different(recipe: Recipe, one: tuple[Any, ...], other: tuple[Any, ...]) -> None:
-    assert state_of(recipe, *one) != state_of(recipe, *other)
+    assert differ(recipe, one, other)
 
 
-@pytest.mark.parametrize("recipe", [loops, adds, shares, handles, keeps])
+@pytest.mark.parametrize("recipe", [adds, shares, handles, binds])
 def test_the_same_again_is_the_same(recipe: Recipe) -> None:
     given = ValueError("a") if recipe is handles else 7
     assert state_of(recipe, given) == state_of(recipe, given)
@@ -101,6 +170,68 @@ async def holds_a_file(ask: Asking) -> None:
 def test_incomparable_values_are_refused() -> None:
     with pytest.raises(Incomparable):
         state_of(holds_a_file)
+
+
+def without_positions(part: object) -> object:
+    """As in Python 3.15: the stack has the list, and no iterator."""
+    return next(iter(gc.get_referents(part)), part) if isinstance(part, type(iter([]))) else part
+
+
+def unless(*hidden: type) -> Callable[[object], list[object]]:
+    return lambda value: [part for part in gc.get_referents(value) if not isinstance(part, hidden)]
+
+
+COLLECTORS = {
+    "no positions": (lambda value: list(map(without_positions, gc.get_referents(value))), Visibility.NO_POSITIONS),
+    "no trace of a loop": (unless(type(iter(range(3))), range), Visibility.UNKNOWN),
+    "no numbers": (unless(int), Visibility.UNKNOWN),
+    "no exceptions": (unless(Exception), Visibility.UNKNOWN),
+    "nothing": (unless(object), Visibility.UNKNOWN),
+    "an error": (lambda value: value.referents, Visibility.UNKNOWN),
+}
+
+
+@pytest.fixture(params=COLLECTORS)
+def poor_collector(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Visibility]:
+    """An interpreter whose garbage collector shows less; what the probes must conclude."""
+    referents, conclusion = COLLECTORS[request.param]
+    monkeypatch.setattr(coroutine_state, "gc", SimpleNamespace(get_referents=referents))
+    visibility.cache_clear()
+    yield conclusion
+    visibility.cache_clear()
+
+
+async def takes_no_lock(zk: Any) -> None:
+    for path in ["/"] * 3:
+        await again(zk.exists, path)
+    await enter("room")
+    await again(zk.exists, "/")
+    await leave("room")
+
+
+async def polls(zk: Any) -> None:
+    while True:
+        for path in ["/"] * 2:
+            await zk.exists(path)
+        await zk.sync("/")
+
+
+def test_a_search_stays_right_where_the_collector_shows_less(poor_collector: Visibility) -> None:
+    assert visibility() is poor_collector
+    with pytest.raises(Falsified):
+        explore(cast(recipe=takes_no_lock, bare=True, expiries=0)).always(claims.alone)
+    merges = poor_collector is Visibility.NO_POSITIONS  # each time that the inner loop has ended
+    with nullcontext() if merges else pytest.raises(NotProved):
+        explore(cast(1, recipe=polls, bare=True, expiries=0), states=50).always(claims.alone)
+
+
+def test_the_probes_notice_if_built_in_classes_are_not_recognised(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(coroutine_state, "_is_built_in", lambda kind: False)
+    assert visibility.__wrapped__() is Visibility.UNKNOWN
+
+
+def test_this_python_shows_its_frames() -> None:
+    assert visibility() is not Visibility.UNKNOWN
 
 
 def test_a_recipe_that_calls_while_it_is_closed_is_closed_all_the_same() -> None:
