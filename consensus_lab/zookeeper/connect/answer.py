@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import warnings
 from collections.abc import Awaitable, Callable
+from types import FrameType
 from typing import Any, NoReturn
 
 from consensus_lab.zookeeper.client.errors import ZookeeperError
@@ -12,14 +14,35 @@ from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.connect.errors import ADVICE
 
 FORGOTTEN = "a call to ZooKeeper was used without its answer: write `await` before it"
+FIELDS = {name for name in {*dir(ZnodeStat), "decode", "split", "sort"} - {*dir(tuple)} if not name.startswith("_")}
+"""What a program asks of a result, as in `zk.exists(path).version`."""
 
 
-class Answer(asyncio.Future[Any]):
+def _wait_is_asking() -> bool:
+    """Whether our caller runs because `asyncio.wait` has called `asyncio.iscoroutine`."""
+    frame: FrameType | None = sys._getframe(1).f_back
+    while frame is not None and frame.f_globals.get("__name__") in ("abc", "asyncio.coroutines"):
+        frame = frame.f_back
+    if frame is None or frame.f_globals.get("__name__") != "asyncio.tasks":
+        return False
+    return frame.f_code.co_qualname.partition(".")[0] == "wait"
+
+
+class _NotCachedForWait(type):
+    """`iscoroutine` keeps a set of the types for which it has said yes. `wait` must not find `Answer` in it."""
+
+    def __hash__(cls) -> int:
+        return id(cls) + _wait_is_asking()
+
+
+class Answer(asyncio.Future[Any], metaclass=_NotCachedForWait):
     """The answer to a call, which may not have come yet. It also has the methods of kazoo's `IAsyncResult`.
 
     It is a future, because its request is under way. But people take `zk.get(path)` for a coroutine, and give it to
-    `asyncio.create_task`. So it has a coroutine's `send`, `throw` and `close`, too. Only `asyncio.wait` refuses an
-    object with these three. It first puts its arguments into a set, so an answer that is hashed gives up its `close`.
+    `asyncio.create_task`. That accepts only what `asyncio.iscoroutine` accepts, and `asyncio.wait` refuses exactly
+    those objects, even if they are futures. No fixed class can satisfy both, so the reply depends on who asks. The real
+    class is no coroutine, because it lacks `close`. But `isinstance` also reads `__class__`, which names a class with
+    `close` to everybody but `wait`. The object never changes, so the order of its uses does not matter.
     """
 
     __slots__ = ()
@@ -31,12 +54,14 @@ class Answer(asyncio.Future[Any]):
         self.cancel()
         return self.__await__().throw(*error)
 
-    def close(self) -> None:
-        self.cancel()
+    @property  # type: ignore[misc]
+    def __class__(self) -> type[Answer]:
+        return Answer if _wait_is_asking() else _AS_COROUTINE
 
-    def __hash__(self) -> int:
-        self.__class__ = FutureAnswer
-        return super().__hash__()
+    def __getattr__(self, name: str) -> Any:
+        if name == "close":
+            return self.cancel
+        raise AttributeError(FORGOTTEN if name in FIELDS else f"'Answer' object has no attribute {name!r}")
 
     def _forgotten(self, *anything: object) -> NoReturn:
         raise TypeError(FORGOTTEN)
@@ -81,20 +106,8 @@ class Answer(asyncio.Future[Any]):
         self.remove_done_callback(callback)
 
 
-class FutureAnswer(Answer):
-    """An answer that does not count as a coroutine."""
-
-    __slots__ = ()
-    close = None  # type: ignore[assignment]
-
-
-def _no_field(answer: Answer) -> NoReturn:
-    raise AttributeError(FORGOTTEN)
-
-
-for _name in {*dir(ZnodeStat), "decode", "split", "sort"} - {*dir(Answer), *dir(tuple)}:  # `zk.exists(path).version`
-    if not _name.startswith("_"):
-        setattr(Answer, _name, property(_no_field))
+_AS_COROUTINE = type(Answer)("Answer", (Answer,), {"__slots__": (), "__module__": __name__, "close": Answer.cancel})
+"""The class that an answer names to `isinstance`. It has no objects."""
 
 
 _under_way: set[asyncio.Future[Any]] = set()
