@@ -90,12 +90,8 @@ def say(event: Event, happened: str | None) -> str | None:
         case Begin(tx):
             happened = tr("A client asks {who} to commit the transaction {tx}", who=who, tx=tx)
         case Commit() | Abort():
-            clause = tr("{senders} {senders:tells|tell} {who} the decision", senders=senders, who=who)
-            happened = (
-                clause
-                if _deciders(event)
-                else tr("{clause}: {verdict}", clause=clause, verdict=word_for(event.message))
-            )
+            text = tr("{senders} {senders:tells|tell} {who} the decision", senders=senders, who=who)
+            happened = text if _deciders(event) else tr("{text}: {verdict}", text=text, verdict=word_for(event.message))
     if happened is None:
         return None
     deciders = _deciders(event)

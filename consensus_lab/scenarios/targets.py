@@ -168,9 +168,7 @@ def plays(kind: type) -> bool:
     return True
 
 
-def with_defaults(
-    name: str, parameters: Iterable[tuple[str, str]], *, search: bool = False
-) -> Iterator[tuple[str, str]]:
+def with_defaults(name: str, parameters: Parameters, *, search: bool = False) -> Iterator[tuple[str, str]]:
     """The given parameters, with defaults from the protocol's LOAD and, if `search`, from its SEARCH."""
     module = protocol(name)
     usual = (*getattr(module, "LOAD", ()), *(getattr(module, "SEARCH", ()) if search else ()))

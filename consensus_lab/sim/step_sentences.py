@@ -90,17 +90,15 @@ def _done(effects: Iterable[Effect], write: Write) -> Iterator[str]:
 
     Cancelled timers are left out, because few of them were running.
     """
-    receivers: dict[str, list[str]] = {}
+    deeds: dict[str, list[str]] = {}
     for effect in effects:
         if isinstance(effect, Send) and hasattr(effect.message, "deed"):
-            receivers.setdefault(effect.message.deed(effect.to), [])
+            deeds.setdefault(effect.message.deed(effect.to), [])
         elif isinstance(effect, Send):
-            receivers.setdefault(write(effect.message), []).append(effect.to)
+            deeds.setdefault(write(effect.message), []).append(effect.to)
         elif not isinstance(effect, CancelTimer):
-            receivers.setdefault(_deed(effect, write), [])
-    return (
-        tr("sends {message} to {to}", message=deed, to=listed(to)) if to else deed for deed, to in receivers.items()
-    )
+            deeds.setdefault(_deed(effect, write), [])
+    return (tr("sends {message} to {to}", message=deed, to=listed(to)) if to else deed for deed, to in deeds.items())
 
 
 def _deed(effect: Effect, write: Write) -> str:

@@ -257,9 +257,8 @@ class Space:
             is_counted = name in ("crashes", "wipes")  # with the steps of the node
             if self.locals.coverage is not None and not is_counted:
                 self.locals.coverage.verbs[choice.verb] += 1
-            yield CachedMove(
-                choice, change.delta + besides + field.unit, is_progress=False, connections=change.connections
-            )
+            delta = change.delta + besides + field.unit
+            yield CachedMove(choice, delta, is_progress=False, connections=change.connections)
 
     def _became(self, before: LocalState, outcome: Outcome) -> int:
         at = self.at[before.me]

@@ -112,14 +112,12 @@ def as_operation(client: Address, operation: Any, moment: int) -> Operation:
 def history_in(announced: Iterable[Decision]) -> History:
     """The operations in the decisions of clients, which must be in the order of time. Each has its own moment."""
     found: dict[tuple[Address, int], Operation] = {}
-    for moment, (client, event) in enumerate(announced):
-        if type(event) is Called:
-            found[client, event.number] = as_operation(client, event.operation, moment)
-        elif type(event) is Answered:
-            call = found[client, event.number]
-            found[client, event.number] = Operation(
-                client, call.verb, call.arguments, call.called, moment, event.result
-            )
+    for moment, (client, item) in enumerate(announced):
+        if type(item) is Called:
+            found[client, item.number] = as_operation(client, item.operation, moment)
+        elif type(item) is Answered:
+            call = found[client, item.number]
+            found[client, item.number] = Operation(client, call.verb, call.arguments, call.called, moment, item.result)
     return tuple(found.values())
 
 

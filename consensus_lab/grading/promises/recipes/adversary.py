@@ -123,9 +123,7 @@ def _each_disturbance(kind: type, promise: Promise, faults: bool) -> Iterator[Ga
     yield calm
     if not faults:
         yield Game(kind, promise).play(calm.moves, promise.second_use())
-    points = [
-        (calm.moves[:place], move.client) for place, move in enumerate(calm.moves) if isinstance(move, ClientMove)
-    ]
+    points = [(calm.moves[:at], move.client) for at, move in enumerate(calm.moves) if isinstance(move, ClientMove)]
     for step in FAULTS if faults else (None,):
         for before, client in points:
             later = [act for act in promise.acts if act not in before]
@@ -258,9 +256,7 @@ def _without(moves: list[ClientMove | Act], places: list[int]) -> Iterator[list[
     yield [move for place, move in enumerate(moves) if place not in places]
     fault = moves[places[0]]
     if len(places) == 1 and isinstance(fault, ClientMove):
-        steps = [
-            place for place in range(places[0], len(moves)) if moves[place] == ClientMove(Step.GO_ON, fault.client)
-        ]
+        steps = [at for at in range(places[0], len(moves)) if moves[at] == ClientMove(Step.GO_ON, fault.client)]
         for count in (1, 2):
             yield [move for place, move in enumerate(moves) if place not in (*places, *steps[:count])]
 
