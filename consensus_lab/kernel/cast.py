@@ -17,6 +17,7 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 from consensus_lab.kernel.installed import PROTOCOLS, offered
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.invariant import Invariant
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
@@ -150,7 +151,7 @@ def _made_by() -> tuple[str, dict[str, Any]]:
     while frame is not None and not str(frame.f_globals.get("__name__")).startswith(SHIPPED):
         maker: Any = frame.f_globals.get("cast")
         if getattr(maker, "__code__", None) is frame.f_code and "__file__" in frame.f_globals:
-            given = {name: frame.f_locals.get(name) for name in inspect.signature(maker).parameters}
+            given = {name: frame.f_locals.get(name) for name in _parameters_of(maker)}
             return str(frame.f_globals["__file__"]), told(maker, given)
         frame = frame.f_back
     return "", {}
@@ -177,7 +178,7 @@ def told(maker: Callable[..., Cast], given: Mapping[str, Any]) -> dict[str, Any]
 
 @lru_cache
 def _parameters_of(maker: Callable[..., Cast]) -> Mapping[str, inspect.Parameter]:
-    return inspect.signature(maker).parameters
+    return signature_of(maker).parameters
 
 
 YES_OR_NO = ("no", "yes")

@@ -15,6 +15,7 @@ from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
 from consensus_lab.kernel.harmless import shortened
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process, Rule
 
@@ -92,8 +93,9 @@ def _suspects(process: Process, frame: FrameSummary | None) -> str:
     methods = [method for method in vars(kind).values() if isinstance(method, FunctionType)]
     if frame is None or frame.filename in files_of(methods) or kind.__module__.startswith(SHIPPED):
         return ""
-    returns = {method.__qualname__: method.__annotations__.get("return") for method in methods}
-    kinds = {name: getattr(of, "__name__", of) for name, of in returns.items() if of not in (None, "None")}
+    returns = {method.__qualname__: signature_of(method).return_annotation for method in methods}
+    nothing = (None, "None", inspect.Signature.empty)
+    kinds = {name: getattr(of, "__name__", of) for name, of in returns.items() if of not in nothing}
     due = " and ".join(f"what {name} returns of type {of}" for name, of in kinds.items())
     return f"; is {due}?" if due else ""
 

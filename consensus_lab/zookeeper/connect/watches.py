@@ -8,13 +8,13 @@ no watches; the function is called only if something is different.
 from __future__ import annotations
 
 import asyncio
-import inspect
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.zookeeper.client import (
     ConnectionLoss,
     EventType,
@@ -251,7 +251,7 @@ def _note_time(changed: Answer, event: WatchedEvent) -> None:
 
 def _takes(func: Callable[..., Any], arguments: int) -> bool:
     try:
-        inspect.signature(func).bind(*range(arguments))
+        signature_of(func).bind(*range(arguments))
     except TypeError:
         return False
     except ValueError:  # a built-in function, such as print, may have no signature

@@ -9,8 +9,8 @@ rules for the packets of a batch, and all methods that they call.
 from __future__ import annotations
 
 from inspect import isfunction
-from types import CodeType
 
+from consensus_lab.kernel.introspection import names_are_listed, names_in
 from consensus_lab.protocols.zab.messages import ACK, COMMIT, INFORM, PROPOSAL, REQUEST
 from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
 
@@ -24,13 +24,10 @@ ONCE_A_ROLE = frozenset({"give_up", "sound_alarm", "hear_newleader_ack", "count_
 """Methods that begin or end a role. They run as often with batches as without, and so does all that only they call."""
 
 
-def names_in(code: CodeType) -> set[str]:
-    """Return the names that a function uses, also in its comprehensions and lambdas."""
-    return set(code.co_names).union(*(names_in(inner) for inner in code.co_consts if isinstance(inner, CodeType)))
-
-
 def called_for_each_txn(peer: type[ReconfigPeer]) -> frozenset[str]:
     """Return the names of the rules for the packets of a batch, and of the methods that they may call."""
+    if not names_are_listed():  # then any method may be one of them
+        return frozenset(name for name in dir(peer) if isfunction(getattr(peer, name)) and not name.startswith("__"))
     found: set[str] = set()
     to_read = {rule.method for rule in peer.RULES if rule.kind in IN_A_BATCH}
     while to_read:

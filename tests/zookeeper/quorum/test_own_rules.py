@@ -14,6 +14,7 @@ from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.protocols.zab.messages import PROPOSAL, REQUEST, State, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.sim import World
+from consensus_lab.zookeeper.quorum import own_rules
 from consensus_lab.zookeeper.quorum.batches import Acks, BatchPeer, Commits, Informs, Missed, Prepared, Proposals
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.own_rules import ONE_BY_ONE
@@ -111,3 +112,9 @@ def test_a_leaders_own_rule_gets_each_forwarded_write_of_a_batch() -> None:
     writes = tuple(REQUEST(7, cxid, 5, b"") for cxid in (1, 2))
     peers(world)[address].clone().receive(Requests(writes), Context(address, "n1"))
     assert tuple(seen) == writes
+
+
+def test_every_method_counts_if_the_interpreter_does_not_list_names(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(own_rules, "names_are_listed", lambda: False)
+    monkeypatch.setattr(own_rules, "names_in", lambda code: set())
+    assert own_rules.called_for_each_txn(own_rules.ReconfigPeer) > ONE_BY_ONE
