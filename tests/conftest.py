@@ -20,7 +20,10 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 os.environ["CONSENSUS_LAB_LANG"] = "en"  # whatever the locale of this machine is
 
 REPO = Path(__file__).resolve().parents[1]
-VERSIONS = ("3.11", "3.12", "3.13")
+NUMBERED = ("3.11", "3.12", "3.13")
+VERSIONS = (*NUMBERED, "newest")
+NEWEST = "CONSENSUS_LAB_NEWEST_PYTHON"
+"""The variable with the path of the newest Python. `.ci/run` installs it, and sets this."""
 
 HOW_TO_INSTALL = {
     "chromium": "apt install chromium",
@@ -58,14 +61,14 @@ def golden(request: pytest.FixtureRequest) -> Callable[[Path, str], None]:
 
 def check_golden(path: Path, text: str, *, record: bool) -> None:
     """Hold `text` against a golden file, byte for byte, or write it there."""
-    told = path.relative_to(REPO) if path.is_relative_to(REPO) else path
+    name = path.relative_to(REPO) if path.is_relative_to(REPO) else path
     if record:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(text.encode())
         return
-    assert path.is_file(), f"there is no golden file {told}; pytest --record writes it"
+    assert path.is_file(), f"there is no golden file {name}; pytest --record writes it"
     held = path.read_bytes().decode()
-    assert text == held, f"{told} holds something else; if the new text is right, pytest --record writes it"
+    assert text == held, f"{name} holds something else; if the new text is right, pytest --record writes it"
 
 
 def needs(tool: str) -> str:
@@ -86,7 +89,12 @@ def missing(reason: str) -> NoReturn:
 
 
 def needs_python(version: str) -> str:
-    """The path of an interpreter of that version, such as "3.13"; without it as with any other real part."""
+    """The path of an interpreter of that version, such as "3.13" or "newest"; without it as with any other program."""
+    if version == "newest":
+        how = f"run `micromamba create -p DIR -c conda-forge python`, and set {NEWEST}=DIR/bin/python"
+        python = shutil.which(os.environ.get(NEWEST, ""))
+        is_newer = python and version_of(python) > tuple(map(int, NUMBERED[-1].split(".")))
+        return python if is_newer else missing(f"needs a Python newer than {NUMBERED[-1]}: {how}")
     how = f"apt install python{version}, or pyenv install {version}"
     return pythons().get(version) or missing(f"needs Python {version}: {how}")
 
@@ -94,7 +102,7 @@ def needs_python(version: str) -> str:
 @cache
 def pythons() -> dict[str, str]:
     """The interpreters found here, as {"3.12": "/usr/bin/python3.12"}: on PATH, or installed by pyenv."""
-    found = {version: python for version in VERSIONS for python in candidates(version) if answers(python, version)}
+    found = {version: python for version in NUMBERED for python in candidates(version) if answers(python, version)}
     return dict(sorted(found.items()))
 
 
@@ -108,6 +116,11 @@ def candidates(version: str) -> list[str]:
 
 def answers(python: str, version: str) -> bool:
     """Whether it runs at all (a pyenv shim may be on PATH and refuse) and is the version that its name says."""
-    say = "import sys; print('%d.%d' % sys.version_info[:2])"
+    return ".".join(map(str, version_of(python))) == version
+
+
+def version_of(python: str) -> tuple[int, ...]:
+    """Such as (3, 13). Empty if it does not run."""
+    say = "import sys; print(*sys.version_info[:2])"
     asked = subprocess.run([python, "-c", say], capture_output=True, text=True, timeout=30, check=False)
-    return asked.stdout.strip() == version
+    return tuple(map(int, asked.stdout.split()))

@@ -18,12 +18,20 @@ SHORT_SET = (
 
 
 def run_short_set(python: str, surroundings: dict[str, str], *more: str) -> None:
-    """Run these tests with another interpreter or in other surroundings. Raises AssertionError with its report."""
-    command = [python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *SHORT_SET, *more]
+    run_tests(python, surroundings, *SHORT_SET, *more)
+
+
+def run_tests(python: str, surroundings: dict[str, str], *tests: str) -> None:
+    """Run tests with another interpreter or in other surroundings. Raises AssertionError with its report."""
+    command = [python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *tests]
+    variables = surroundings_with(surroundings)
+    done = subprocess.run(command, cwd=REPO, env=variables, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-10_000:] + done.stderr[-2_000:]
+
+
+def surroundings_with(surroundings: dict[str, str]) -> dict[str, str]:
+    """The environment variables for another interpreter that runs this package."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     kept.pop("PYTHONDONTWRITEBYTECODE", None)  # or each process of another Python compiles the package again
     path = os.pathsep.join(filter(None, [str(REPO), surroundings.get("PYTHONPATH")]))
-    done = subprocess.run(
-        command, cwd=REPO, env=kept | surroundings | {"PYTHONPATH": path}, capture_output=True, text=True, check=False
-    )
-    assert done.returncode == 0, done.stdout[-10_000:] + done.stderr[-2_000:]
+    return kept | surroundings | {"PYTHONPATH": path}
