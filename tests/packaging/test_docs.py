@@ -76,9 +76,7 @@ def test_the_layers_of_the_architecture_are_those_that_are_enforced():
     ]
     for contract in PROJECT["tool"]["importlinter"]["contracts"]:
         if contract.get("exhaustive"):
-            layers = [
-                set(re.findall(r"\w+", layer)) - {"__main__", "old_names", "exit_codes"} for layer in contract["layers"]
-            ]
+            layers = [set(re.findall(r"\w+", layer)) - {"__main__"} for layer in contract["layers"]]
             assert [layer for layer in layers if layer] in drawn
 
 

@@ -60,7 +60,7 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
 
 def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
     project = Path(shutil.copytree(THIRD / "project", tmp_path / "project"))
-    assert "1/6 passed" in run("-m", "consensus_lab", "learn", "list", folder=project).stdout
+    assert "1/5 passed" in run("-m", "consensus_lab", "learn", "list", folder=project).stdout
     assert "1 more: ask again." in run("-m", "consensus_lab", "learn", "hint", ".", "2", folder=project).stdout
     graded = run("-m", "consensus_lab", "grade", ".", "1", folder=project)
     assert (graded.returncode, "15 of 15 points" in graded.stdout) == (0, True)

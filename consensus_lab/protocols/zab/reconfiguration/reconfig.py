@@ -159,10 +159,10 @@ class ReconfigPeer(Peer):
         """Put the latest configuration before NEWLEADER. Observers only get committed ones."""
         for packet in packets:
             if type(packet) is NEWLEADER and self.configuration is not None:
-                yield Proposed(self.first_configuration(learner))
+                yield Proposed(self.told_to(learner))
             yield packet
 
-    def first_configuration(self, learner: Address) -> Configuration:
+    def told_to(self, learner: Address) -> Configuration:
         """Return the configuration with which a learner begins."""
         assert self.configuration is not None
         handler = self.handlers.get(learner)
