@@ -13,7 +13,8 @@ from tests.site.test_chinese_pages import BLOCK, LINK, headings
 
 PACKAGE, PAGES = REPO / "consensus_lab", REPO / "site" / "pages"
 README, ARCHITECTURE = REPO / "README.md", REPO / "ARCHITECTURE.md"
-DOCUMENTS = [README, ARCHITECTURE, *sorted(PAGES.glob("*.md")), *sorted((REPO / "site" / "zh").glob("*.md"))]
+GUIDES = [ARCHITECTURE, *sorted(PACKAGE.glob("*/README.md"))]
+DOCUMENTS = [README, *GUIDES, *sorted(PAGES.glob("*.md")), *sorted((REPO / "site" / "zh").glob("*.md"))]
 PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
 PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
 """A folder or a file with at least one slash. A story's name, such as zab/normal, is neither."""
@@ -45,22 +46,26 @@ def test_every_path_that_it_names_exists(document):
 
 def test_every_method_that_the_architecture_names_stands_in_a_file_with_its_class():
     sources = [read(file) for file in PACKAGE.rglob("*.py")]
-    named = set(re.findall(r"`([A-Z][a-z]\w*)\.(\w+)", read(ARCHITECTURE)))
+    named = set(re.findall(r"`([A-Z][a-z]\w*)\.(\w+)", "".join(map(read, GUIDES))))
     assert named
     for owner, method in sorted(named):
         with_method = [source for source in sources if f"def {method}(" in source]
         assert any(re.search(rf"^class {owner}\b", source, re.MULTILINE) for source in with_method), (owner, method)
 
 
-def leads_somewhere(link: str) -> bool:
+def leads_somewhere(link: str, folder: Path) -> bool:
     file, _, anchor = link.partition("#")
-    return (REPO / file).is_file() and (not anchor or anchor in [name for _, name in headings(read(REPO / file))])
+    return (folder / file).is_file() and (not anchor or anchor in [name for _, name in headings(read(folder / file))])
 
 
-@pytest.mark.parametrize("document", [README, ARCHITECTURE], ids=lambda path: path.name)
+@pytest.mark.parametrize("document", [README, *GUIDES], ids=lambda path: path.relative_to(REPO).as_posix())
 def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
     """The build of the site checks the links of its pages."""
-    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link)] == []
+    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link, document.parent)] == []
+
+
+def test_the_architecture_links_to_the_guide_of_each_package():
+    assert {REPO / link for link in LINK.findall(read(ARCHITECTURE))} >= set(GUIDES[1:])
 
 
 @each_document
@@ -72,7 +77,7 @@ def test_it_does_not_install_the_package_by_its_name_alone(document):
 def test_the_layers_of_the_architecture_are_those_that_are_enforced():
     drawn = [
         [set(re.split(r" {2,}", line)[0].split(" · ")) for line in block[0].splitlines()[1:-1]]
-        for block in BLOCK.finditer(read(ARCHITECTURE))
+        for block in BLOCK.finditer("".join(map(read, GUIDES)))
     ]
     for contract in PROJECT["tool"]["importlinter"]["contracts"]:
         if contract.get("exhaustive"):
