@@ -68,8 +68,8 @@ def history_of(steps: Iterable[WorldStep], reading: Reading) -> History:
     A repeated request is the same call, and only its first answer counts.
     """
     operations: dict[Hashable, Operation] = {}
-    for moment, said in enumerate(said for step in steps for said in said_in(step)):
-        match reading.read(said):
+    for moment, event in enumerate(event for step in steps for event in client_events(step)):
+        match reading.read(event):
             case Call(token, client, verb, arguments) if token not in operations:
                 operations[token] = Operation(client, verb, arguments, moment)
             case Answer(token, value) if token in operations and operations[token].returned is None:
@@ -77,7 +77,7 @@ def history_of(steps: Iterable[WorldStep], reading: Reading) -> History:
     return tuple(operations.values())
 
 
-def said_in(step: WorldStep) -> Iterator[Any]:
+def client_events(step: WorldStep) -> Iterator[Any]:
     """The request submitted in this step, and then the messages to clients and the decisions, in order."""
     if isinstance(step.choice, Submit):
         yield step.choice.request
@@ -93,9 +93,9 @@ def said_in(step: WorldStep) -> Iterator[Any]:
 # -- by protocol -------------------------------------------------------------------------------------------------------
 
 
-def read_key_value(said: Any) -> Call | Answer | None:
+def read_key_value(event: Any) -> Call | Answer | None:
     """Multi-Paxos: its clients announce each request and each answer."""
-    match said:
+    match event:
         case Invoked(request):
             verb, *arguments = called(request.operation)
             return Call((request.client, request.number), request.client, str(verb), tuple(arguments))
@@ -141,7 +141,7 @@ def _read_off(cast: Cast, steps: Sequence[WorldStep]) -> HistoryFile | ServedHis
     if isinstance(cast.service, ModelService):
         world = steps[-1].world if steps else World.of(cast)
         return ServedHistory(
-            history_in(said for said in world.decisions if said.node in cast.clients), cast.service.model
+            history_in(each for each in world.decisions if each.node in cast.clients), cast.service.model
         )
     protocol, reading = cast.protocol, READINGS.get(cast.protocol)
     if reading is None:

@@ -19,13 +19,13 @@ from types import ModuleType
 
 from consensus_lab.check.lint import (
     Finding,
-    Line,
     Source,
+    TrialStep,
     differences,
     is_not_awaited,
     lint_recipes,
     lint_source,
-    told,
+    sorted_findings,
     try_out,
 )
 from consensus_lab.grading.lessons import PACKAGE
@@ -57,7 +57,7 @@ def lint(target: str, parameters: Parameters = ()) -> list[Finding]:
         findings += trial.findings
         if trial.repeats:  # a class that does not repeat itself here would differ there in any case
             findings += differences(*(trial_elsewhere(each, parameters, seed) for seed in HASH_SEEDS))
-    return told(findings)
+    return sorted_findings(findings)
 
 
 def untried(target: str, parameters: Parameters = ()) -> list[str]:
@@ -89,7 +89,7 @@ def read_only(target: str) -> list[Finding]:
     path, _, name = target.rpartition(":") if ".py:" in target else (target, "", "")
     if path.endswith(".py"):
         return lint_file(Path(path), *filter(None, [name]))
-    return told(finding for file in files_of(cast_of(target)) for finding in lint_file(file))
+    return sorted_findings(finding for file in files_of(cast_of(target)) for finding in lint_file(file))
 
 
 def lint_file(path: Path, *classes: str) -> list[Finding]:
@@ -104,7 +104,7 @@ def lint_file(path: Path, *classes: str) -> list[Finding]:
         raise BadInput(f"{path} has no class {missing[0]}; it has {', '.join(source.classes) or 'none'}")
     findings = lint_recipes(source, *recipes) if recipes else []
     _replace_warnings(findings)
-    return findings if classes and not named else told(findings + _lint_with_imports(source, *named))
+    return findings if classes and not named else sorted_findings(findings + _lint_with_imports(source, *named))
 
 
 def read_source(path: Path) -> Source:
@@ -154,7 +154,7 @@ def read_own(target: str) -> list[Finding]:
         return []
     shipped = PACKAGE.resolve()
     own = (file for file in files_of(cast_of(target)) if not file.resolve().is_relative_to(shipped))
-    return told(finding for file in own for finding in lint_file(file))
+    return sorted_findings(finding for file in own for finding in lint_file(file))
 
 
 def near(file: str) -> str:
@@ -190,7 +190,7 @@ def _is_only_in_own_cast(module: ModuleType, name: str) -> bool:
     return ".py" in home and home != quoted(str(module.__file__))
 
 
-def trial_elsewhere(target: str, parameters: Parameters, hash_seed: str) -> list[Line]:
+def trial_elsewhere(target: str, parameters: Parameters, hash_seed: str) -> list[TrialStep]:
     """The same run in a new interpreter. After the time limit it returns nothing."""
     words = [sys.executable, "-m", ELSEWHERE, target, write_parameters(parameters)]
     path = os.pathsep.join(filter(None, [str(PACKAGE.parent), os.environ.get("PYTHONPATH")]))
@@ -210,8 +210,8 @@ def trial_elsewhere(target: str, parameters: Parameters, hash_seed: str) -> list
     return list(_lines(done.stdout.decode("utf-8", "replace").splitlines()))
 
 
-def _lines(said: Iterable[str]) -> Iterator[Line]:
+def _lines(output: Iterable[str]) -> Iterator[TrialStep]:
     """The steps that the other interpreter printed. Lines that the user's class printed are skipped."""
-    for line in said:
+    for line in output:
         if line.startswith('{"file":'):
-            yield Line(**json.loads(line))
+            yield TrialStep(**json.loads(line))

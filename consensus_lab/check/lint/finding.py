@@ -19,6 +19,6 @@ class Finding:
         return f"{self.file}:{self.line}: {self.what}\n    {self.remedy}"
 
 
-def told(findings: Iterable[Finding]) -> list[Finding]:
+def sorted_findings(findings: Iterable[Finding]) -> list[Finding]:
     """Sorted by place, without duplicates."""
     return sorted(set(findings))

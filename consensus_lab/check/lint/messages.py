@@ -16,7 +16,7 @@ SAYING = {"send": 1, "reply": 0, "broadcast": 1, "force": 0, "append": 0, "set_t
 
 def wrong_messages(place: Place) -> Iterator[Finding]:
     """Messages that are equal although they should not be, or that could still change."""
-    for name in sorted(said_by(place.code)):
+    for name in sorted(sent_by(place.code)):
         kind = place.source.defined.get(name)
         if isinstance(kind, ast.ClassDef):
             yield from _problems_of(place, kind)
@@ -55,7 +55,7 @@ def _named_tuple(name: str) -> tuple[str, str]:
     return f"{name} is a tuple, so it equals every other message with the same values: {name}(1) == Other(1)", MESSAGE
 
 
-def said_by(code: Code) -> set[str]:
+def sent_by(code: Code) -> set[str]:
     """The names of all that is received, sent, written, set or decided here."""
     names = set()
     for node in ast.walk(code):
@@ -64,7 +64,7 @@ def said_by(code: Code) -> set[str]:
         if named(node.func) == "upon" and node.args:
             names.add(named(node.args[0]))
         place = SAYING.get(node.func.attr) if isinstance(node.func, ast.Attribute) else None
-        said = node.args[place] if place is not None and len(node.args) > place else None
-        if isinstance(said, ast.Call):
-            names.add(named(said.func))
+        argument = node.args[place] if place is not None and len(node.args) > place else None
+        if isinstance(argument, ast.Call):
+            names.add(named(argument.func))
     return names - {""}

@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-from consensus_lab.check.lint.finding import Finding, told
+from consensus_lab.check.lint.finding import Finding, sorted_findings
 from consensus_lab.check.lint.place import Place
 from consensus_lab.check.lint.rules import NAME, changes_what_is_shared
 from consensus_lab.check.lint.source import Source, functions_of, local_names
@@ -32,7 +32,7 @@ def lint_recipes(source: Source, *names: str) -> list[Finding]:
     """
     recipes = names or tuple(name for name, code in source.defined.items() if isinstance(code, ast.AsyncFunctionDef))
     reached = source.reachable(*recipes)
-    return told(
+    return sorted_findings(
         finding for code in reached.values() for rule in RULES for finding in rule(Place(source, code, reached))
     )
 

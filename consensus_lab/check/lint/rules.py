@@ -10,7 +10,7 @@ import ast
 from collections import Counter
 from collections.abc import Callable, Iterator
 
-from consensus_lab.check.lint.finding import Finding, told
+from consensus_lab.check.lint.finding import Finding, sorted_findings
 from consensus_lab.check.lint.messages import wrong_messages
 from consensus_lab.check.lint.place import Place, named
 from consensus_lab.check.lint.source import (
@@ -67,7 +67,7 @@ FACTS = "Several nodes have the same message: build a new one with dataclasses.r
 def lint_source(source: Source, *classes: str) -> list[Finding]:
     """The problems in these classes, or in the whole module. Raises SyntaxError if the text is not Python."""
     reached = source.reachable(*(classes or source.classes))
-    return told(
+    return sorted_findings(
         finding for code in reached.values() for rule in RULES for finding in rule(Place(source, code, reached))
     )
 

@@ -39,7 +39,7 @@ FACTS = "Build a new message instead: other nodes may have the same object."
 
 
 @dataclass(frozen=True)
-class Line:
+class TrialStep:
     """A step as text, with the position of its rule. Two interpreters must produce the same lines."""
 
     file: str
@@ -52,7 +52,7 @@ class Line:
 class Trial:
     """The result of a trial. `repeats`: every step ended, and did the same when it was repeated."""
 
-    lines: list[Line] = field(default_factory=list)
+    lines: list[TrialStep] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     repeats: bool = True
 
@@ -76,7 +76,7 @@ def try_out(cast: Cast, *, seeds: int = SEEDS, steps: int = STEPS) -> Trial:
 
 def _play(cast: Cast, seed: int, steps: int, watch: StepChecker) -> None:
     picker = Seeded(seed, STORMY)
-    watch.said.clear()
+    watch.sent.clear()
     try:
         world = World.of(cast)
         for _ in range(steps):
@@ -106,24 +106,24 @@ class StepChecker:
 
     def __init__(self, trial: Trial) -> None:
         self.trial = trial
-        self.said: dict[
+        self.sent: dict[
             int, tuple[Any, Any, CodePosition]
         ] = {}  # by identity: the message, a copy from when it was sent, and the sender
         self.values: dict[Any, dict[str, tuple[Any, CodePosition]]] = {}  # equal values, by their text
         self.filled: dict[Any, Process] = {}  # the first process that was in each state
-        self.told: set[str] = set()  # problems that were reported already: one difference is enough
+        self.reported: set[str] = set()  # problems that were reported already: one difference is enough
 
     def step(self, world: World, choice: Choice, at: int | None) -> World:
         step = world.step(choice, at)
         again = world.step(choice, at)
         place = place_of(world, step)
-        text = self._told(step, place)
-        self.trial.lines.append(Line(place.file, place.line, place.rule, text))
-        if text != (other := self._told(again, place)):
+        text = self._describe(step, place)
+        self.trial.lines.append(TrialStep(place.file, place.line, place.rule, text))
+        if text != (other := self._describe(again, place)):
             self.trial.repeats = False
             self._tell(place, f"{place.rule} does not do the same twice", _difference(text, other), STATE)
         elif (twin := self._filled_otherwise(world, choice)) and text != (
-            other := self._told(twin.step(choice, at), place)
+            other := self._describe(twin.step(choice, at), place)
         ):
             what = f"{place.rule} depends on the order in which a dict or a set was filled"
             self._tell(place, what, _difference(text, other), FILLED)
@@ -132,8 +132,8 @@ class StepChecker:
         return step.world
 
     def _tell(self, place: CodePosition, what: str, shown: str, remedy: str) -> None:
-        if what not in self.told:
-            self.told.add(what)
+        if what not in self.reported:
+            self.reported.add(what)
             self.trial.findings.append(place.found(f"{what}: {shown}", remedy))
 
     def _filled_otherwise(self, world: World, choice: Choice) -> World | None:
@@ -146,7 +146,7 @@ class StepChecker:
             return None
         try:
             first = self.filled.setdefault(freeze_process(machine.node.process), machine.node.process)
-        except Unfreezable:  # `_told` reports it
+        except Unfreezable:  # `_describe` reports it
             return None
         if repr(first) == repr(machine.node.process):
             return None
@@ -154,7 +154,7 @@ class StepChecker:
         node.process = first.clone()
         return replace(world, machines={**world.machines, node.me: replace(machine, node=node)})
 
-    def _told(self, step: WorldStep, place: CodePosition) -> str:
+    def _describe(self, step: WorldStep, place: CodePosition) -> str:
         process = step.world.processes.get(step.choice.actor or "")
         if process is None:
             return str(step)
@@ -170,8 +170,8 @@ class StepChecker:
         for effect in step.asked:
             for name in ("message", "record", "timer", "value"):
                 message = getattr(effect, name, None)
-                if message is not None and id(message) not in self.said:
-                    self.said[id(message)] = (message, copied(message), place)
+                if message is not None and id(message) not in self.sent:
+                    self.sent[id(message)] = (message, copied(message), place)
                     self._compare(message, place)
 
     def _compare(self, message: Any, place: CodePosition) -> None:
@@ -185,11 +185,11 @@ class StepChecker:
                 yield place.found(f"{place.rule} uses {text}, which equals {first}", ALIKE)
 
     def _see_changes(self, place: CodePosition) -> None:
-        for key, (message, before, sender) in self.said.items():
+        for key, (message, before, sender) in self.sent.items():
             if message != before:
                 whose = "" if sender.rule == place.rule else f", which {sender.rule} had sent"
                 self.trial.findings.append(place.found(f"{place.rule} changed {type(message).__name__}{whose}", FACTS))
-                self.said[key] = (message, copied(message), sender)
+                self.sent[key] = (message, copied(message), sender)
 
 
 def copied(message: Any) -> Any:
@@ -268,7 +268,7 @@ def _position_of(code: Any) -> tuple[str, int]:
         return "", 0
 
 
-def differences(one: Sequence[Line], other: Sequence[Line]) -> list[Finding]:
+def differences(one: Sequence[TrialStep], other: Sequence[TrialStep]) -> list[Finding]:
     """The first step in which two interpreters differ."""
     for first, second in zip(one, other, strict=False):
         if first.text != second.text:
