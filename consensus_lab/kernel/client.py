@@ -154,4 +154,4 @@ class Client(Process):
 def answers(view: View) -> list[Decision]:
     """The answers that the clients have got, for an invariant. The value of each decision is an `Answered`."""
     clients = view.cast.clients
-    return [said for said in view.decisions if type(said.value) is Answered and said.node in clients]
+    return [each for each in view.decisions if type(each.value) is Answered and each.node in clients]

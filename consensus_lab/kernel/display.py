@@ -102,8 +102,8 @@ def brief(value: Any) -> str:
 
 def _joined(texts: Iterable[str]) -> str:
     """Several texts as one, with commas if they contain spaces."""
-    told = list(texts)
-    return (", " if any(" " in text for text in told) else " ").join(told) or NOTHING
+    words = list(texts)
+    return (", " if any(" " in text for text in words) else " ").join(words) or NOTHING
 
 
 def _brief_record(value: Any) -> str:
@@ -120,9 +120,9 @@ def key_facts(message: Any) -> str:
     if names is None:
         names = [field.name for field in fields(message)] if is_dataclass(message) else message._fields
     parts = [_read(message, name) for name in names]
-    told = [(value, text) for value, text in parts if text != NOTHING]
+    shown = [(value, text) for value, text in parts if text != NOTHING]
     return " ".join(
-        f"({text})" if len(told) > 1 and is_dataclass(value) and " " in text else text for value, text in told
+        f"({text})" if len(shown) > 1 and is_dataclass(value) and " " in text else text for value, text in shown
     )
 
 

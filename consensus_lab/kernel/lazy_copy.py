@@ -75,8 +75,8 @@ class _Field:
         except (AttributeError, KeyError):  # it is read from the class, or was deleted
             if self.default is not MISSING:
                 return self.default
-            told = f"{kind.__name__!r} object has no attribute {self.name!r}"
-            raise AttributeError(told, name=self.name, obj=copy) from None
+            text = f"{kind.__name__!r} object has no attribute {self.name!r}"
+            raise AttributeError(text, name=self.name, obj=copy) from None
         if type(value) not in UNCHANGING and id(value) not in _shared:
             value = _own(kind, self.name, value)
         memory[self.name] = value

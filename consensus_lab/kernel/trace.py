@@ -161,8 +161,8 @@ def read(text: str) -> Record:
     numbered = list(enumerate(text.splitlines(), 1))
     begin = next(at for at, (_, line) in enumerate(numbered, 1) if version_in(line, "trace") is not None)
     steps = next((at for at, (_, line) in enumerate(numbered) if at >= begin and _is_step(line)), len(numbered))
-    told = [(number, line) for number, line in numbered[begin:steps] if line.strip()]
-    header = read_header(told or numbered[steps : steps + 1])
+    header_lines = [(number, line) for number, line in numbered[begin:steps] if line.strip()]
+    header = read_header(header_lines or numbered[steps : steps + 1])
     lines: list[Line] = []
     captions: dict[int, list[str]] = {}
     for number, line in numbered[steps:]:

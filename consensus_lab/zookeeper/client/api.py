@@ -320,11 +320,11 @@ class ZooKeeper(Administration):
     def add_listener(self, listener: Listener) -> Listener:
         """Call a function for every change of `state`, until it returns True. This also works as a decorator."""
         self._check_function(listener, "a listener is a function of one state")
-        told = [self.state]
+        reported = [self.state]
 
         def tell(event: WatchedEvent) -> None:
-            if self.state is not told[0]:
-                told[0] = self.state
+            if self.state is not reported[0]:
+                reported[0] = self.state
                 self._tell(listener, self.state)
 
         self.cnxn.event_thread.default_watchers[self._listeners.setdefault(listener, tell)] = None

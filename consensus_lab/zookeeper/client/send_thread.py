@@ -232,8 +232,8 @@ class SendThread:
         pending = self.cnxn.pending_queue
         if length > LONGEST_ANSWER and pending and xid == LENGTH.pack(pending[0].xid):
             packet = pending.popleft()
-            told = f"the answer has {length} bytes, and the client takes at most {LONGEST_ANSWER}"
-            packet.fail(MarshallingError(f"{packet.path}: {told}: spread the children or the data over more nodes"))
+            problem = f"the answer has {length} bytes, and the client takes at most {LONGEST_ANSWER}"
+            packet.fail(MarshallingError(f"{packet.path}: {problem}: spread the children or the data over more nodes"))
 
     def _hear(self, data: bytes, at: int, stop: int) -> None:
         _, xid, zxid, error = REPLY.unpack_from(data, at)
@@ -263,13 +263,13 @@ class SendThread:
         if packet.type == OpCode.close_session or error == Code.SESSIONEXPIRED:
             self.cnxn.end(KeeperState.EXPIRED_SESSION if error else KeeperState.CLOSED)
 
-    def _hear_event(self, told: WatcherEvent) -> None:
+    def _hear_event(self, notification: WatcherEvent) -> None:
         self.events += 1
-        kind = EVENT_TYPES.get(told.type)
+        kind = EVENT_TYPES.get(notification.type)
         if kind is None:
-            raise WrongReply(f"there is no event {told.type}")
-        watchers = self.cnxn.watch_manager.materialize(kind, told.path)
-        event = WatchedEvent(kind, self.cnxn.state, self.cnxn.unchroot(told.path))
+            raise WrongReply(f"there is no event {notification.type}")
+        watchers = self.cnxn.watch_manager.materialize(kind, notification.path)
+        event = WatchedEvent(kind, self.cnxn.state, self.cnxn.unchroot(notification.path))
         self.cnxn.event_thread.queue_event(event, watchers)
         self.cnxn.event_thread.run()
 

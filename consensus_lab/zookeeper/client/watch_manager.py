@@ -56,7 +56,7 @@ MEANT = {
 }
 """Which watches each type of removeWatches means."""
 
-MOST_TOLD = 128 * 1024
+MOST_BYTES = 128 * 1024
 """Characters of paths in one SetWatches: a frame has a longest length."""
 
 
@@ -65,7 +65,7 @@ class ClientWatchManager:
 
     def __init__(self) -> None:
         self.watches: dict[WatchKind, dict[str, dict[Watching, None]]] = {kind: {} for kind in WatchKind}
-        self.most_told = MOST_TOLD
+        self.most_told = MOST_BYTES
 
     def register(self, kind: WatchKind, path: str, watcher: Watching) -> None:
         """Remember to call it. The same watcher on the same path is called once."""
@@ -112,13 +112,13 @@ class ClientWatchManager:
         for kind, table in self.watches.items():
             for path in table:
                 if size and size + len(path) > self.most_told:
-                    yield _told(part)
+                    yield _as_tuples(part)
                     part, size = {kind: [] for kind in WatchKind}, 0
                 part[kind].append(path)
                 size += len(path)
         if size:
-            yield _told(part)
+            yield _as_tuples(part)
 
 
-def _told(part: dict[WatchKind, list[str]]) -> dict[WatchKind, tuple[str, ...]]:
+def _as_tuples(part: dict[WatchKind, list[str]]) -> dict[WatchKind, tuple[str, ...]]:
     return {kind: tuple(paths) for kind, paths in part.items()}

@@ -106,7 +106,7 @@ class Answer(asyncio.Future[Any], metaclass=_NotCachedForWait):
         self.remove_done_callback(callback)
 
 
-_AS_COROUTINE = type(Answer)("Answer", (Answer,), {"__slots__": (), "__module__": __name__, "close": Answer.cancel})
+_AS_COROUTINE = type("Answer", (Answer,), {"__slots__": (), "__module__": __name__, "close": Answer.cancel})
 """The class that an answer names to `isinstance`. It has no objects."""
 
 

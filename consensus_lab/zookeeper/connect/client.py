@@ -160,12 +160,12 @@ class Client(ZooKeeper, AsyncOnly):
     async def server_version(self, retries: int = 3) -> tuple[int, ...]:
         """The version of this client's server, such as (3, 9, 5)."""
         for _ in range(1 + max(retries, 0)):
-            said = await self.command(b"envi")
-            if "whitelist" in said and not VERSION.search(said):  # as it is by default
-                said = await self.command(b"srvr")
-            if found := VERSION.search(said):
+            reply = await self.command(b"envi")
+            if "whitelist" in reply and not VERSION.search(reply):  # as it is by default
+                reply = await self.command(b"srvr")
+            if found := VERSION.search(reply):
                 return tuple(map(int, found[1].split(".")))
-        raise KazooException(f"the server does not tell its version; it says {cited(said)}")
+        raise KazooException(f"the server does not tell its version; it says {cited(reply)}")
 
     # -- paths -------------------------------------------------------------------------------------------------------
 

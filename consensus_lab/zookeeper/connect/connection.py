@@ -229,7 +229,7 @@ class Connection:
             await self.stop(asyncio.current_task())
             if gave_up or isinstance(error, TimeoutError):
                 servers = connect_string(self._options.hosts)
-                raise NoServer(f"no ZooKeeper server answers at {servers}{self._refusals.told()}") from None
+                raise NoServer(f"no ZooKeeper server answers at {servers}{self._refusals.reasons()}") from None
             raise
 
     async def stop(self, caller: asyncio.Task[Any] | None) -> None:
@@ -305,7 +305,7 @@ class Connection:
                 try:
                     await retry.pause(pauses)
                 except RetryFailedError:
-                    self._give_up(KeeperState.CLOSED, f"connection_retry has run out{self._refusals.told()}")
+                    self._give_up(KeeperState.CLOSED, f"connection_retry has run out{self._refusals.reasons()}")
                     return
             if await self._visit(server):
                 pauses, self._refusals = retry.pauses(), Refusals(self.loop.time())
@@ -361,11 +361,11 @@ class Connection:
         cnxn, refusals = self.cnxn, self._refusals
         if self.was_served and self.loop.time() - refusals.since < cnxn.session.timeout / 1000:
             return
-        if self.was_served and self._options.context is not None and not refusals.logged and refusals.told():
+        if self.was_served and self._options.context is not None and not refusals.logged and refusals.reasons():
             refusals.logged = True  # a server may refuse a certificate by just hanging up
-            self._options.log.warning("no server has accepted the client for its session timeout%s", refusals.told())
+            self._options.log.warning("no server has accepted the client for its session timeout%s", refusals.reasons())
         if refusals.all_refuse_tls(cnxn.hosts.servers):
-            self._give_up(KeeperState.CLOSED, f"no server accepts the client{refusals.told()}")
+            self._give_up(KeeperState.CLOSED, f"no server accepts the client{refusals.reasons()}")
             return
         tls, status = self._options.context, None
         if (cnxn.last_zxid or tls) and isinstance(refusals.errors.get(server), obstacles.HANGING_UP):
@@ -375,8 +375,8 @@ class Connection:
         if cnxn.state in ENDED:
             return
         if zxid is not None and zxid < cnxn.last_zxid:
-            told = f"{server} is at zxid {zxid:#x}, but the client has seen {cnxn.last_zxid:#x}: data was lost"
-            self._give_up(KeeperState.EXPIRED_SESSION, told)
+            reason = f"{server} is at zxid {zxid:#x}, but the client has seen {cnxn.last_zxid:#x}: data was lost"
+            self._give_up(KeeperState.EXPIRED_SESSION, reason)
         elif tls and refusals.all_mute(cnxn.hosts.servers, now - obstacles.MUTE_TIMEOUTS * cnxn.session.timeout / 1000):
             self._give_up(KeeperState.CLOSED, "every server hangs up on TLS: they must trust the client's `certfile`")
 

@@ -129,8 +129,8 @@ class Lock(Contender):
             raise ValueError(locks.ALWAYS_EPHEMERAL)
         end, me = _end(timeout), asyncio.current_task()
         if blocking and timeout is None and self.is_acquired and self._holder is me:
-            told = "a task waits for the lock %s, which it has acquired itself: write `await lock.release()` before"
-            self.zk.logger.warning(told, self.path)
+            warning = "a task waits for the lock %s, which it has acquired itself: write `await lock.release()` before"
+            self.zk.logger.warning(warning, self.path)
         if not await self._take_turn(waits=blocking and timeout != 0, end=end):
             return False
         self._holder = me

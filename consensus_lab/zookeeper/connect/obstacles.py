@@ -72,14 +72,14 @@ class LongRequests:
         self._losses, self._suspect = self._losses + 1, len(packet.body)
         has_worked = len(packet.body) <= self._answered
         size = HEADER + len(packet.body)
-        told = f"{packet.path or packet.type.name}: this request has {size} bytes"
+        request = f"{packet.path or packet.type.name}: this request has {size} bytes"
         advice = f"{LIMIT}: write less at once, or raise that"
         error: Exception
         if self._losses >= (TRIES_IF_IT_HAS_WORKED if has_worked else _tries(size)):
-            error = MarshallingError(f"{told}, and the connection was lost {self._losses} times over it; {advice}")
+            error = MarshallingError(f"{request}, and the connection was lost {self._losses} times over it; {advice}")
             self._losses = 0
         elif size > MAX_BUFFER and not has_worked:
-            error = ConnectionLoss(f"{told}; {advice}")
+            error = ConnectionLoss(f"{request}; {advice}")
         else:
             return
         pending.remove(packet)
@@ -112,7 +112,7 @@ class Refusals:
     def all_refuse_tls(self, servers: Iterable[ServerAddress]) -> bool:
         return all(_is_refused_tls(self.errors.get(server)) for server in servers)
 
-    def told(self) -> str:
+    def reasons(self) -> str:
         """What is known beyond that nobody listens, as the end of a sentence."""
         return "".join(f"; {server} {why}" for server, error in self.errors.items() if (why := _why(error)))
 

@@ -119,8 +119,8 @@ class Observer:
         """Write to a store that refuses numbers lower than one that it has seen. Return whether it accepted."""
         accepted = token >= self._run.newest
         self._run.newest = max(self._run.newest, token)
-        told = tr("{client} writes {text!r} with number {token}", client=self._client, text=text, token=token)
-        self._run.tell(told + ("" if accepted else tr(": refused, it is too old")))
+        line = tr("{client} writes {text!r} with number {token}", client=self._client, text=text, token=token)
+        self._run.tell(line + ("" if accepted else tr(": refused, it is too old")))
         return accepted
 
 
@@ -156,8 +156,8 @@ async def _play(recipe: Recipe, zk: ZooKeeper, name: str, run: RecipeRun) -> Non
         result = await getattr(recipe, "play", recipe)(zk)
     except Exception as error:
         run.failed = True
-        said = f"{type(error).__name__}: {error}{_line_of(error)}{_remedy(error)}"
-        run.endings[name] = tr("raised {error}", error=said)
+        text = f"{type(error).__name__}: {error}{_line_of(error)}{_remedy(error)}"
+        run.endings[name] = tr("raised {error}", error=text)
         run.tell(f"{name} {run.endings[name]}")
     else:
         run.endings[name] = DONE if result is None else tr("returned {result!r}", result=result)

@@ -217,8 +217,8 @@ class ChildrenWatch(LastingWatch):
             children, stat = await self._zk.get_children(self.path, self._changed, include_data=True)
         except NoNodeError:
             if self._seen is NOTHING:
-                told = "the ChildrenWatch of %s has stopped, because there is no such node: call ensure_path before"
-                self._zk.logger.warning(told, self.path)
+                warning = "the ChildrenWatch of %s has stopped, because there is no such node: call ensure_path before"
+                self._zk.logger.warning(warning, self.path)
             self.stop()
             return None, ()
         return stat.pzxid, (children,)

@@ -13,12 +13,12 @@ async def ask(server: ServerAddress, word: bytes, tls: ssl.SSLContext | None, se
     """The server's whole answer. Raises OSError, which includes TimeoutError."""
     async with asyncio.timeout(seconds):
         reader, writer = await asyncio.open_connection(server.host, server.port, ssl=tls)
-        said = b""
+        reply = b""
         try:
             writer.write(word)
             with suppress(ConnectionResetError):  # a server may hang up like this after its answer
                 while part := await reader.read(1 << 16):
-                    said += part
+                    reply += part
         finally:
             writer.transport.abort()
-    return said.decode("utf-8", "replace")
+    return reply.decode("utf-8", "replace")

@@ -140,8 +140,8 @@ class CommitProcessor:
         writes = []
         for cxid, zxid, parent_path, path, node, cversion in creates:
             name = path.encode()
-            told = _int(len(name)) + name + (b"" if asked.type == OpCode.create else node.encoded_stat())
-            reply = REPLY.pack(HEADER_SIZE + len(told), cxid, zxid, 0) + told
+            result = _int(len(name)) + name + (b"" if asked.type == OpCode.create else node.encoded_stat())
+            reply = REPLY.pack(HEADER_SIZE + len(result), cxid, zxid, 0) + result
             writes.append((asked.type, cxid, zxid, parent_path, path, node, cversion, reply, None))
         self._final.create(Batch(asked.connection, asked.now, writes))
 

@@ -123,7 +123,7 @@ class LeadingServer(Server):
                 type = OpCode.error
         except (JuteError, struct.error):
             type = OpCode.error
-        ids = tuple(Id(*told) for told in asked.authinfo)
+        ids = tuple(Id(*identity) for identity in asked.authinfo)
         request = Request(None, asked.session, asked.cxid, type, record, ids, now)
         request.owner = owner
         self._chain.prep.process(request)

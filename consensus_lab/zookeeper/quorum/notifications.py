@@ -80,11 +80,11 @@ def greeting_length(head: bytes) -> int:
 def decode_greeting(head: bytes, text: bytes) -> Greeting:
     """Parse a greeting. `head` is its first 20 bytes, `text` the rest. Raises PeerError."""
     _, sid, _ = GREETING.unpack(head)
-    told = text.decode("utf-8", "replace")
-    found = [_address.fullmatch(part) for part in told.split("|")]
+    decoded = text.decode("utf-8", "replace")
+    found = [_address.fullmatch(part) for part in decoded.split("|")]
     addresses = tuple((match[1].strip("[]"), int(match[2])) for match in found if match and int(match[2]) < 1 << 16)
-    if len(addresses) < len(found) or not told.isprintable():
-        raise PeerError(f"its greeting contains {told[:100]!r}, which is not an address")
+    if len(addresses) < len(found) or not decoded.isprintable():
+        raise PeerError(f"its greeting contains {decoded[:100]!r}, which is not an address")
     return Greeting(sid, addresses)
 
 

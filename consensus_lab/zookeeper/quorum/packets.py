@@ -113,7 +113,7 @@ WRITERS: dict[type, Callable[[Any], bytes]] = {
     m.COMMIT: lambda w: packet(COMMIT, long_of(w.zxid)),
     m.SYNC: lambda w: packet(SYNC, 0),
     m.REVALIDATE: _revalidation,
-    m.PING: lambda w: packet(PING, long_of(w.zxid), b"".join([_touched.pack(*told) for told in w.sessions])),
+    m.PING: lambda w: packet(PING, long_of(w.zxid), b"".join([_touched.pack(*session) for session in w.sessions])),
     m.REQUEST: lambda w: _requests((w,)),
     Requests: lambda w: _requests(w.requests),
     Proposals: lambda w: _txns(PROPOSAL, w.txns),

@@ -103,17 +103,17 @@ def _in_order(result: object) -> object:
 class UnorderedServer(LiveServer):
     """Lists children in an order that has nothing to do with their names or ages, and understands `Age`."""
 
-    def tell(self, told: Received) -> ServerOutcome:
-        if not isinstance(told.word, Age):
-            return super().tell(told)
-        node = self.database.tree.nodes.get(told.word.path)
+    def tell(self, received: Received) -> ServerOutcome:
+        if not isinstance(received.word, Age):
+            return super().tell(received)
+        node = self.database.tree.nodes.get(received.word.path)
         if node is not None:
-            node.version += told.word.by
-            node.cversion += told.word.by
+            node.version += received.word.by
+            node.cversion += received.word.by
             node.reply = None
             for part in server_parts(self.server):
                 if isinstance(part, OutstandingChanges):  # it has a copy of the node, against which writes are checked
-                    part.newest.pop(told.word.path, None)
+                    part.newest.pop(received.word.path, None)
         return ServerOutcome((), ())
 
     def _word(self, client: Address, frame: bytes) -> Any:

@@ -203,8 +203,8 @@ class ZooKeeperClient(Process):
             ctx.decide(Ended(self.view.ended))
 
     def _act(self, outcome: Outcome, ctx: Context) -> None:
-        for said in outcome.said:
-            ctx.send(self.server, said)
+        for request in outcome.said:
+            ctx.send(self.server, request)
         for answer in outcome.answers:
             ctx.send(CLIENT, answer)
         for slept, seconds in outcome.sleeps:

@@ -19,7 +19,7 @@ class Outcome(NamedTuple):
     xid: int = 0  # of its last request so far
 
 
-class Line(NamedTuple):
+class RecipeLine(NamedTuple):
     """Where one frame of a recipe stands."""
 
     file: str
@@ -36,7 +36,7 @@ class ClientView(NamedTuple):
     outgoing: tuple[str, ...] = ()
     pending: tuple[str, ...] = ()
     watches: tuple[str, ...] = ()
-    lines: tuple[Line, ...] = ()  # where the recipe stands, the outermost frame first
+    lines: tuple[RecipeLine, ...] = ()  # where the recipe stands, the outermost frame first
     ended: str = ""  # the end of the recipe
     answer: Any = None  # the last one to a command from outside
     watchers: int = 0  # of all its watches together

@@ -72,7 +72,7 @@ class ValueFreezer:
 
     def freeze(self, value: Any) -> Hashable:
         """A value that is equal for two objects only if a program cannot distinguish them."""
-        kind = type(value)
+        kind: type = type(value)
         if kind in PLAIN:
             return kind, value
         if isinstance(value, LEAVES):
@@ -130,8 +130,9 @@ class ValueFreezer:
             return "empty"
 
     def _attributes(self, value: Any) -> Hashable:
+        kind: type = type(value)
         parts = dict(getattr(value, "__dict__", {}))
-        parts |= {name: getattr(value, name) for name in _slots(type(value)) if hasattr(value, name)}
+        parts |= {name: getattr(value, name) for name in _slots(kind) if hasattr(value, name)}
         return tuple((name, self.freeze(part)) for name, part in sorted(parts.items()))
 
 

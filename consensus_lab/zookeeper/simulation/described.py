@@ -29,11 +29,11 @@ class Compact(Described):
 
     def written(self) -> str:
         """``GetData('/a', watch=True)``, for the kernel's notation."""
-        told: list[str] = []
+        parts: list[str] = []
         for field in fields(self):  # type: ignore[arg-type]
             content = getattr(self, field.name)
             if field.default is MISSING or (field.name == "value" and content is not None):
-                told.append(render(content))
+                parts.append(render(content))
             elif content != field.default:
-                told.append(f"{field.name}={render(content)}")
-        return f"{type(self).__name__}({', '.join(told)})"
+                parts.append(f"{field.name}={render(content)}")
+        return f"{type(self).__name__}({', '.join(parts)})"

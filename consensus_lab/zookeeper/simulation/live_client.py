@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.simulation import recipe_errors
-from consensus_lab.zookeeper.simulation.client_view import ClientView, Line, Outcome
+from consensus_lab.zookeeper.simulation.client_view import ClientView, Outcome, RecipeLine
 from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer
 from consensus_lab.zookeeper.simulation.messages import (
     Connect,
@@ -162,12 +162,12 @@ class LiveClient:
         self._begin_outcome()
         self._take(word)
         self._run()
-        self._said += requests_in(self.send_thread.take_frames(0.0))
+        self._sent += requests_in(self.send_thread.take_frames(0.0))
         xid = self.send_thread.xid
-        return Outcome(tuple(self._said), tuple(self._answers), tuple(self._sleeps), tuple(self._aside), xid)
+        return Outcome(tuple(self._sent), tuple(self._answers), tuple(self._sleeps), tuple(self._aside), xid)
 
     def _begin_outcome(self) -> None:
-        self._said: list[Any] = []
+        self._sent: list[Any] = []
         self._answers: list[Any] = []
         self._sleeps: list[tuple[Slept, float]] = []
         self._aside: list[Turn | Write] = []
@@ -218,7 +218,7 @@ class LiveClient:
                 self._start()
             elif self._answered:
                 self._answered = False
-                self._said.append(Ping())
+                self._sent.append(Ping())
             else:  # as Apache's after two thirds of the timeout: before the session can be over
                 self.cnxn.disconnected()
                 self._connect()
@@ -229,7 +229,7 @@ class LiveClient:
         self.connection += 1
         self._greeting = True
         self.send_thread.greet(0.0)
-        self._said.append(Connect(self.cnxn.session.id, self.cnxn.last_zxid, self.connection))
+        self._sent.append(Connect(self.cnxn.session.id, self.cnxn.last_zxid, self.connection))
 
     def _hear_greeting(self, word: Connected) -> None:
         if word.connection != self.connection or self.cnxn.state is not KeeperState.CONNECTING:
@@ -348,14 +348,14 @@ class LiveClient:
             len(watches.everybody()),
         )
 
-    def _lines(self) -> tuple[Line, ...]:
+    def _lines(self) -> tuple[RecipeLine, ...]:
         """The lines of the recipe's own frames, those of the client left out."""
         lines = []
         at: Any = self._coroutine
         while (frame := getattr(at, "cr_frame", None)) is not None:
             module = frame.f_globals.get("__name__", "")
             if recipe_errors.is_recipe(module):
-                lines.append(Line(frame.f_code.co_filename, frame.f_lineno, module))
+                lines.append(RecipeLine(frame.f_code.co_filename, frame.f_lineno, module))
             at = at.cr_await
         return tuple(lines)
 

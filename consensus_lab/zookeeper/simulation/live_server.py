@@ -31,7 +31,7 @@ from consensus_lab.zookeeper.simulation.messages import (
     ServerTick,
 )
 from consensus_lab.zookeeper.simulation.replaced_parts import replace_parts, server_parts
-from consensus_lab.zookeeper.simulation.snapshots import loaded, saved
+from consensus_lab.zookeeper.simulation.snapshots import restored, saved
 from consensus_lab.zookeeper.simulation.wire import answer_word, event_word, frame_of_request, frames_in
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import decode, encode
@@ -138,7 +138,7 @@ class LiveServer:
     def _replay(self, log: tuple[Logged | Saved, ...]) -> None:
         """Load the newest snapshot, if there is one, and apply the transactions after it."""
         if snapshots := [record for record in log if isinstance(record, Saved)]:
-            self.database, self.saved_zxid = loaded(snapshots[-1]), snapshots[-1].zxid
+            self.database, self.saved_zxid = restored(snapshots[-1]), snapshots[-1].zxid
         for record in log:
             if isinstance(record, Saved):
                 continue
@@ -168,9 +168,9 @@ class LiveServer:
 
     # -- words -------------------------------------------------------------------------------------------------------
 
-    def tell(self, told: Received) -> ServerOutcome:
+    def tell(self, received: Received) -> ServerOutcome:
         """Handle a message from a client. None means that its connection is lost."""
-        client, word = told
+        client, word = received
         if isinstance(word, Connect):
             self._connect(client, word)
         elif isinstance(word, Expire):
@@ -190,8 +190,8 @@ class LiveServer:
                 self.server.receive(self.connections[client], frame, self.now)
         records = self.server.take_records()
         self._write(len(records))
-        said = tuple(self._say())
-        return ServerOutcome((*map(self._logged, records), *self._snapshot()), said, self.events)
+        replies = tuple(self._say())
+        return ServerOutcome((*map(self._logged, records), *self._snapshot()), replies, self.events)
 
     def _write(self, records: int) -> None:
         """The disk has them: nothing leaves the process before it has forced them."""

@@ -37,5 +37,5 @@ def _node(node: Znode, view: ServerView) -> str:
 def _watchers(path: str, view: ServerView) -> str:
     data = [client for watched, client in view.data_watches if watched == path]
     child = [client for watched, client in view.child_watches if watched == path]
-    told = f"  watched by {', '.join(data)}" if data else ""
-    return told + (f"  children watched by {', '.join(child)}" if child else "")
+    text = f"  watched by {', '.join(data)}" if data else ""
+    return text + (f"  children watched by {', '.join(child)}" if child else "")

@@ -29,40 +29,40 @@ class Endless(BaseException):
 def no_pause(place: str, *, expired: bool = False) -> RecipeMistake:
     """The recipe never waits. `expired`: it went on after the end of its session."""
     if expired:
-        told = tr(
+        message = tr(
             "the recipe went on {count} times without waiting for anything: does it catch SessionExpiredError and try "
             "again? After that error every call fails, until `await zk.restart()`",
             count=MOST_CALLS,
         )
     else:
-        told = tr("the recipe went on {count} times without waiting for anything", count=MOST_CALLS)
-    return RecipeMistake(told, place)
+        message = tr("the recipe went on {count} times without waiting for anything", count=MOST_CALLS)
+    return RecipeMistake(message, place)
 
 
 def wrong_await(what: object, place: str) -> RecipeMistake:
-    told = tr(
+    message = tr(
         "a recipe may await only what comes from zk, not a {kind}: to wait for a while, write "
         "`await zk.sleep(seconds)`",
         kind=type(what).__name__,
     )
-    return RecipeMistake(told, place)
+    return RecipeMistake(message, place)
 
 
 def asyncio_used(place: str) -> RecipeMistake:
-    told = tr(
+    message = tr(
         "there is no asyncio in a simulated run: instead of `asyncio.sleep(seconds)` write `await zk.sleep(seconds)`"
     )
-    return RecipeMistake(told, place)
+    return RecipeMistake(message, place)
 
 
 def not_repeatable(first: object, second: object) -> RecipeMistake:
-    told = tr(
+    message = tr(
         "with the same answers, a recipe must send the same requests: it sent {first}, and when it ran again {second}. "
         "Use no random numbers, clocks or UUIDs: `zk.me` is a name that no other client has",
         first=first,
         second=second,
     )
-    return RecipeMistake(told)
+    return RecipeMistake(message)
 
 
 def is_recipe(module: str) -> bool:

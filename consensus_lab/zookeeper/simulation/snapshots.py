@@ -16,7 +16,7 @@ def saved(database: Database) -> Saved:
     return Saved(tree.last_processed_zxid, b"".join(chunks(database.sessions, tree.acls.lists, nodes)))
 
 
-def loaded(record: Saved) -> Database:
+def restored(record: Saved) -> Database:
     """The tree and the sessions of a snapshot."""
     snapshot, tree = read_snapshot(record.data), DataTree(digests=False)
     tree.clear()

@@ -211,7 +211,7 @@ def txn_of(record: bytes) -> Txn:
     return Txn(zxid_of(zxid), session, cxid, record)
 
 
-class ToldHistory(ServerHistory):
+class ReportingHistory(ServerHistory):
     """A server that reports its deliveries to the world."""
 
     telling = True
@@ -232,7 +232,7 @@ def whole_ensemble(
         assert isinstance(peer, Peer)
         replica = SimulatedReplica(Database(), SimulatedClientService(peer.sid))
         base = Snapshot(ZERO, replica.snapshot())
-        history = ToldHistory(replica, base, (), ZERO, 1 << 20)
+        history = ReportingHistory(replica, base, (), ZERO, 1 << 20)
         processes[address] = server = kind(
             peer.sid, peer.quorum, peer.weightless, settings=peer.settings, history=history
         )

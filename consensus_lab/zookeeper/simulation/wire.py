@@ -176,8 +176,8 @@ def frames_in(data: bytes) -> Iterator[bytes]:
 
 
 def event_word(frame: bytes, zxid: int) -> Event:
-    told = decode(WatcherEvent, frame, 16)
-    return Event(EVENT_TYPES[told.type], told.path, zxid)
+    event = decode(WatcherEvent, frame, 16)
+    return Event(EVENT_TYPES[event.type], event.path, zxid)
 
 
 def answer_word(type: OpCode, frame: bytes, zxid: int, number: Numbers, *, exact: bool) -> Reply | Refused:

@@ -46,8 +46,8 @@ def _of_write(call: Call, is_written: bool, is_answered: bool) -> dict[str, Chip
     assert call.record is not None
     header = decode_txn(call.record.data).header
     is_error = header.type == OpCode.error
-    said = tr("error, zxid {zxid}" if is_error else "zxid {zxid}", zxid=header.zxid)
-    chips = {PREP: Chip(said, "red" if is_error else "ink")}
+    text = tr("error, zxid {zxid}" if is_error else "zxid {zxid}", zxid=header.zxid)
+    chips = {PREP: Chip(text, "red" if is_error else "ink")}
     if not is_answered:
         return chips | {SYNC: Chip(tr("on disk") if is_written else tr("waits"), "amber", "hollow")}
     return chips | {SYNC: Chip(tr("on disk"), "grey"), FINAL: _answer(call)}

@@ -52,12 +52,12 @@ def say(event: Event) -> str | None:
     ] or [*_of_arrivals(event)]
     if not clauses:
         return None
-    told = clauses[0]
+    sentence = clauses[0]
     for clause in clauses[1:]:
-        if _width(told) + _width(clause) <= LONGEST:
-            told += tr("; ") + clause
-    is_name = told.startswith((*event.after.cast.addresses, "/"))
-    return tr("{happened}.", happened=told if is_name else told[0].upper() + told[1:])
+        if _width(sentence) + _width(clause) <= LONGEST:
+            sentence += tr("; ") + clause
+    is_name = sentence.startswith((*event.after.cast.addresses, "/"))
+    return tr("{happened}.", happened=sentence if is_name else sentence[0].upper() + sentence[1:])
 
 
 def _width(text: str) -> int:
@@ -77,10 +77,10 @@ def _expiries(event: Event) -> Iterator[str]:
     pairs = zip(before.sessions, after.sessions, strict=False)
     who = in_order(name for (name, lived), (_, lives) in pairs if name and lived and not lives and name not in closing)
     if who and any(isinstance(each.message, m.Expire | m.ServerTick | m.OnDisk) for each in event.deliveries):
-        told = tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)
+        expiry = tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)
         gone = sum(not after.sessions[node.owner - 1][1] for node in before.nodes if node.owner)
-        one, more = tr("{told}, so a node is deleted", told=told), tr("{told}, so nodes are deleted", told=told)
-        yield more if gone > 1 else one if gone else told
+        one, more = tr("{told}, so a node is deleted", told=expiry), tr("{told}, so nodes are deleted", told=expiry)
+        yield more if gone > 1 else one if gone else expiry
 
 
 def _of_store(event: Event) -> Iterator[str]:
@@ -116,22 +116,24 @@ def _of_server(moments: list[Moment]) -> Iterator[str]:
     for name, word in (moment.word for moment in moments):
         if isinstance(word, m.Auth | m.SetWatches):
             yield word.arrival(name, SERVER)
-    if woken := in_order(to for moment in moments for to, said in moment.outcome.said if isinstance(said, m.Event)):
+    if woken := in_order(
+        to for moment in moments for to, message in moment.outcome.said if isinstance(message, m.Event)
+    ):
         yield tr("ZooKeeper wakes {who}", who=woken)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):
         yield tr("the server takes a snapshot")
 
 
-def of_clients(event: Event, served: set[Address], unsaid: Collection[str] = ()) -> Iterator[str]:
+def of_clients(event: Event, served: set[Address], left_out: Collection[str] = ()) -> Iterator[str]:
     """What has changed for the clients. The sentences about those that were `served` say already that they connect.
 
-    `unsaid` has the kinds of change, such as "finished", that the caller tells in its own way.
+    `left_out` has the kinds of change, such as "finished", that the caller tells in its own way.
     """
     changes: dict[str, list[Address]] = {}
     for name in client_names(event.after):
         if name in event.before.processes and name in event.after.processes:
             for change in (*_of_connection(event, name, name in served), *_of_recipe(event, name)):
-                if change not in unsaid:
+                if change not in left_out:
                     changes.setdefault(change, []).append(name)
     for change, names in changes.items():
         who = Names(names)

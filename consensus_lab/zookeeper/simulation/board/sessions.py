@@ -133,5 +133,5 @@ def _deadlines(view: View) -> Iterator[tuple[int, float]]:
 def _note(ends: dict[Address, float]) -> Chip:
     if not ends:
         return Chip()
-    told = (tr("{node} at {seconds} s", node=name, seconds=f"{end:.0f}") for name, end in ends.items())
-    return Chip(tr("Without another ping, sessions expire: {times}.", times=tr(", ").join(told)), "grey")
+    times = (tr("{node} at {seconds} s", node=name, seconds=f"{end:.0f}") for name, end in ends.items())
+    return Chip(tr("Without another ping, sessions expire: {times}.", times=tr(", ").join(times)), "grey")
