@@ -14,7 +14,7 @@ from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.batches import Acks, Prepared
 from consensus_lab.zookeeper.quorum.observer_master import OfObserver
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
-from tests.protocols.zab.running import said
+from tests.protocols.zab.running import sent_in
 from tests.zookeeper.quorum.test_handshake import OF_LEARNER, ONE, leader, notes, settled, tell, txn
 
 LOAD = 4  # writes in each half tick
@@ -52,7 +52,7 @@ class Load:
             acks = [Acks(Zxid(1, first), Zxid(1, self.logged))] if first <= self.logged else []
             tell(self.leader, "n1", *acks, *more, m.PING(ONE))
             effects = tell(self.leader, "n3", m.Tick())
-            if m.Closed() in said(effects, "n1"):
+            if m.Closed() in sent_in(effects, "n1"):
                 return notes(effects)
         return ""
 
@@ -105,7 +105,7 @@ class Master:
         """Let a learner join, and return how the answer to its last zxid begins."""
         self.hear(sid, m.Connect(100 + sid), info(m.ZERO, sid))
         self.effects = self.hear(sid, m.ACKEPOCH(last, 0))
-        return type(said(self.effects, f"n{sid}")[0])
+        return type(sent_in(self.effects, f"n{sid}")[0])
 
 
 @pytest.mark.parametrize("address", ["n3", "n2"])

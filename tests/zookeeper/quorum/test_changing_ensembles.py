@@ -23,8 +23,7 @@ from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import decode, encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ReconfigRequest, ReplyHeader, RequestHeader
-from tests.protocols.zab.running import checked, mended, said, settle
-from tests.protocols.zab.running import told as tell
+from tests.protocols.zab.running import checked, mended, receive, sent_in, settle
 from tests.zookeeper.quorum.clients import Client
 from tests.zookeeper.quorum.storms import ROUGH, check_promises, is_done, play, told
 from tests.zookeeper.quorum.test_handshake import news_of
@@ -79,10 +78,10 @@ def test_a_server_that_does_not_know_yet_that_it_votes_supports_a_candidate_of_a
     """Server 1 has proposed that server 3 votes, and lost it before it heard of that. Now 1 needs its support."""
     third = whole_ensemble(changing=True, observers=("n2", "n3")).fresh("n3")
     assert isinstance(third, Peer)
-    tell(third, Start(), "n3")
+    receive(third, Start(), "n3")
     third.logical_clock = 5
     candidate = Notification(State.LOOKING, Vote(3, Zxid(3, 21), 1), 4)
-    assert candidate in said(tell(third, candidate, "n1"), "n1")
+    assert candidate in sent_in(receive(third, candidate, "n1"), "n1")
 
 
 def test_a_restart_remembers_a_proposal_that_is_later_than_the_active_configuration() -> None:
@@ -109,7 +108,7 @@ def test_a_change_that_was_never_committed_does_not_keep_a_server_from_the_next_
     assert peer.configuration is not None
     four = read_membership(line_of(f"n{sid}", observes=False) for sid in range(1, 5))
     peer.use(peer.configuration, four.as_of(Zxid(1, 17)))
-    tell(peer, Start(), "n1")
+    receive(peer, Start(), "n1")
     news_of(peer, 1)
     assert peer.state is State.LOOKING, "in its own epoch the change may still be committed"
     news_of(peer, 2)

@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.simulation.whole_servers import whole_ensemble
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from tests.protocols.zab.running import forced, said, settle
+from tests.protocols.zab.running import forced, sent_in, settle
 
 ONE = Zxid(1, 0)
 WRITE = m.REQUEST(7, 1, OpCode.close_session, b"")
@@ -97,7 +97,7 @@ def test_a_leader_drops_a_learner_that_speaks_out_of_turn(done: int, word: Any) 
     peer = leader()
     tell(peer, "n3", Prepared((txn(1, 1),)), m.ACK(Zxid(1, 1)))
     tell(peer, "n1", *OF_LEARNER[:done])
-    assert said(tell(peer, "n1", word)) == [m.Closed()]
+    assert sent_in(tell(peer, "n1", word)) == [m.Closed()]
     assert (peer.state, peer.history.last_processed) == (State.LEADING, ONE)
 
 
@@ -139,7 +139,7 @@ def half_ticks_until_dropped(peer: QuorumPeer, *answers: Any) -> int:
     for passed in range(1, 100):
         tell(peer, "n2", m.PING(ONE), m.ACK(peer.last_proposed))
         tell(peer, "n1", *answers)
-        if m.Closed() in said(tell(peer, "n3", m.Tick()), "n1"):
+        if m.Closed() in sent_in(tell(peer, "n3", m.Tick()), "n1"):
             assert peer.state is State.LEADING
             return passed
     raise AssertionError("server 1 is never dropped")
@@ -186,6 +186,6 @@ def test_it_names_both_epochs_and_the_way_out(current: int, way_out: str) -> Non
 def test_it_does_not_call_that_leader_again_before_a_new_epoch() -> None:
     peer = learner(7, 1)
     tell(peer, "n3", m.LEADERINFO(ONE))
-    assert m.Connect(2) not in said(news_of(peer, 1))
+    assert m.Connect(2) not in sent_in(news_of(peer, 1))
     assert peer.state is State.LOOKING, "so it takes part in the next election"
-    assert m.Connect(2) in said(news_of(peer, 8))
+    assert m.Connect(2) in sent_in(news_of(peer, 8))

@@ -18,7 +18,7 @@ from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.zookeeper.quorum.pacing import WriteSoFar
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.simulation.whole_servers import whole_ensemble
-from tests.protocols.zab.running import forced, leader_of, said
+from tests.protocols.zab.running import forced, leader_of, sent_in
 from tests.zookeeper.quorum.test_handshake import ONE, leader, news_of, tell, txn
 
 NO_EPOCH = Zxid(-1, 0)
@@ -88,7 +88,7 @@ def test_it_takes_only_a_whole_tree(word: Any) -> None:
     peer = server(1, emptied=True)
     tell(peer, "n1", Start())
     news_of(peer, 1)
-    asked = said(tell(peer, "n3", m.Connected(1), m.LEADERINFO(ONE)))
+    asked = sent_in(tell(peer, "n3", m.Connected(1), m.LEADERINFO(ONE)))
     assert asked == [m.FOLLOWERINFO(NO_EPOCH, 1), m.ACKEPOCH(UNTRUSTED, -1)], "as Apache's server says it"
     assert not forced(tell(peer, "n3", word, m.NEWLEADER(ONE)))
     assert peer.state is State.LOOKING
@@ -122,7 +122,7 @@ def test_it_does_not_help_a_leader_to_begin_an_epoch() -> None:
     peer.settle(Vote(0, m.ZERO, 3), Context("n3", "n3"))
     tell(peer, "n1", m.Connect(1), m.FOLLOWERINFO(m.ZERO, 1), m.ACKEPOCH(UNTRUSTED, 0))
     assert peer.zab_state is ZabState.DISCOVERY
-    sent = said(tell(peer, "n2", m.Connect(1), m.FOLLOWERINFO(m.ZERO, 2), m.ACKEPOCH(m.ZERO, 0)), "n1")
+    sent = sent_in(tell(peer, "n2", m.Connect(1), m.FOLLOWERINFO(m.ZERO, 2), m.ACKEPOCH(m.ZERO, 0)), "n1")
     assert [type(word) for word in sent] == [m.SNAP, m.NEWLEADER]
 
 
