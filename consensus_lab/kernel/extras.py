@@ -12,7 +12,7 @@ NEEDED = {
     "metrics": "prometheus-client>=0.21",
     "snappy": "cramjam>=2.8",
     "tls": "cryptography>=42",
-    "web": "textual-serve>=1.1.3",
+    "web": "textual-serve>=1.1.3,<2",
 }
 """For extras of pyproject.toml, the library without which their feature is refused."""
 
