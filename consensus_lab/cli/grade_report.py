@@ -55,7 +55,7 @@ def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
     for error in report.errors:
         yield "\n" + textwrap.indent(error, "  ")
     yield "\n  " + report.points
-    yield from (f"  {line}" for line in (*lending(report), *report.left_out))
+    yield from (f"  {line}" for line in (*lending(report), *report.notes))
     yield from (f"  lint: {finding}".replace("\n", "\n  ") for finding in lint_quietly(book))
     yield from stage_advice(book, report) if book.lesson.is_project else advice(book, report, numbers)
     yield from (f"  {line}" for line in offer(book)) if report.absent else ()
@@ -74,9 +74,15 @@ def lint_quietly(book: Workbook) -> list[Finding]:
         return []
 
 
+def not_passed(results: tuple[Result, ...]) -> list[Result]:
+    """What has failed comes before what was not judged, and both before what was skipped for them."""
+    wrong = [result for result in results if result.status != "pass"]
+    return sorted(wrong, key=lambda result: {"unjudged": 1, "skip": 2}.get(result.status, 0))
+
+
 def verdict(results: tuple[Result, ...]) -> str:
     """The result of an exercise: a key of VERDICTS."""
-    wrong = [result for result in results if result.status != "pass"]
+    wrong = not_passed(results)
     if wrong and not any(result.written for result in wrong if result.status != "skip"):
         return "begun" if len(wrong) < len(results) else "not begun"
     return wrong[0].status if wrong else "pass"
@@ -100,7 +106,7 @@ def exercise_lines(number: int, results: tuple[Result, ...], every: bool, *, at_
         return
     yield from (f"      {result.number} {result.name}: {result.message}" for result in results if is_remark(result))
     yield from printed_lines(results)
-    wrong = [result for result in results if result.status != "pass"]
+    wrong = not_passed(results)
     for result in wrong if every else wrong[:1]:
         yield from failure_lines(result, at_length)
     others = [result.name for result in wrong[1:] if result.status != "skip"]

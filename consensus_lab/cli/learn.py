@@ -105,7 +105,7 @@ def work_on(book: Workbook) -> None:
     if terminal:
         converse(session)
     elif not report_once(session):
-        sys.exit(ExitCode.FAILED)
+        sys.exit(ExitCode.FAILED if session.is_judged else ExitCode.INCONCLUSIVE)
 
 
 @command.command(

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 import click
 
-from consensus_lab.cli.grade_report import added_lines, exercise_lines, offer, say, verdict, verdict_line
+from consensus_lab.cli.grade_report import added_lines, exercise_lines, not_passed, offer, say, verdict, verdict_line
 from consensus_lab.cli.keyboard import Read, single_keys
 from consensus_lab.cli.learn_failure import rows_of, short_failure
 from consensus_lab.cli.learn_questions import Questions
@@ -50,6 +50,7 @@ class LearnSession:
     news: list[str] = field(default_factory=list)  # what the last key has changed in the folder
     questions: Questions | None = None  # of a prediction that is answered by keys
     start: Start = started  # how the tests are started
+    is_judged: bool = True  # false if the grader or the machine was at fault in the last grading
     in_all: bool = False  # the next grading is of all stages of a project
 
     @classmethod
@@ -83,8 +84,9 @@ class LearnSession:
         try:
             self.report = grade(self.book, only=only, briefly=True, start=self.start)
         except GraderFailed as error:
-            self.report, self.below = None, [str(error)]
+            self.report, self.below, self.is_judged = None, [str(error)], False
             return
+        self.is_judged = self.report.status != "unjudged"
         if self.questions is not None and not self.questions.open and not self.has_passed:
             self.questions = None  # the choices are right, so the student must see what else is wrong with the file
         not_stored = self.book.remember_report(self.report)
@@ -214,7 +216,7 @@ class LearnSession:
         if self.report is None:
             return
         number, results = self.exercise.number, self.report.exercises.get(self.exercise.name, ())
-        after = [*(f"  {line}" for line in (*self.report.errors, *self.report.left_out)), ""]
+        after = [*(f"  {line}" for line in (*self.report.errors, *self.report.notes)), ""]
         if room is not None and self._failure and verdict(results) not in ("error", "absent"):
             yield (first := verdict_line(number, results))
             yield from short_failure(self._failure, width, room - len(rows_of([first, *after], width)))
@@ -226,7 +228,7 @@ class LearnSession:
     def _failure(self) -> Result | None:
         """The one that is shown."""
         results = self.report.exercises.get(self.exercise.name, ()) if self.report else ()
-        return next((result for result in results if result.status != "pass"), None)
+        return next(iter(not_passed(results)), None)
 
     @property
     def has_passed(self) -> bool:

@@ -85,7 +85,8 @@ def results(home: Path, lesson: str, so_far: Callable[[str], None] = lambda text
     except (BadInput, GraderFailed) as error:
         print(error)  # it may quote the hidden tests, or what the submission printed beside them
         is_secret = tests is not None and (isinstance(error, GraderFailed) or str(tests) in str(error))
-        return without_tests(f"It could not be graded: {'ask your teacher why' if is_secret else error}")
+        whose = "Not judged, and your file is not the cause. " if isinstance(error, GraderFailed) else ""
+        return without_tests(f"{whose}It could not be graded: {'ask your teacher why' if is_secret else error}")
     for line in suspicion(report):
         print(line)
     return _as_text(report)

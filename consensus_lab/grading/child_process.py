@@ -35,6 +35,7 @@ STARVED = "it did not respond for {seconds:g} seconds; is this machine very busy
 EXITED = "it ended the process in which it ran; does it call exit?"
 NOT_RUN = "it was not run: an earlier test of this exercise ended the process in which it ran"
 TIME_IS_UP = "it was not run: the time for the whole lesson was up before"
+NOT_BEGUN = "not judged: pytest ended before the first test ({output})"
 STOPPED = "grading was stopped before this test had ended"
 FRAME = re.compile(r'\s*File "(?P<file>.*)", line (?P<line>\d+) in (?P<rule>\w+)')
 
@@ -62,7 +63,7 @@ class ChildProcesses:
     tell: Callable[[Events], None] | None = None  # is given the results so far, at most once a second
     deadline: float = math.inf  # by `time.monotonic`
     events: Events = field(default_factory=Events)
-    said: str = ""  # what the last process printed
+    output: str = ""  # what the last process printed
     _tried: set[str] = field(default_factory=set)  # tests that were not judged the first time
 
     def run(self) -> Events:
@@ -75,7 +76,7 @@ class ChildProcesses:
             elif self.events.interrupted is not None:
                 self._settle(self.events.interrupted, ending)
             elif len(self.events.ended) + len(self._tried) == known:  # it died before any test began
-                self.events.end(self.events.left, Ending("unjudged", ending.message))
+                self.events.end(self.events.left, Ending("unjudged", tr(NOT_BEGUN, output=last_line(self.output))))
             if not self.events.left:
                 return self.events
 
@@ -85,22 +86,22 @@ class ChildProcesses:
         Each gets a new folder and a new key, so that nothing that a submission leaves behind is run or believed.
         """
         with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
-            log, stack, done, said = (Path(folder, name) for name in ("log", "log.stack", "done", "said"))
-            for file in (log, stack, said):
+            log, stack, done, output = (Path(folder, name) for name in ("log", "log.stack", "done", "output"))
+            for file in (log, stack, output):
                 file.touch(0o600)
             done.write_text("\n".join(self.events.ended), encoding="utf-8")
             key = secrets.token_hex()
             command = [*self.prepare(Path(folder), key), f"--lab-log={log}", f"--lab-done={done}"]
-            with self.start(command, said) as process:
+            with self.start(command, output) as process:
                 is_over = ended(process, log, lambda: self._tell(log, key), self.deadline)
-            self.said = _read(said).decode(errors="replace")
+            self.output = _read(output).decode(errors="replace")
             self.events.read(signed_events(_read(log), key))
             where = _read(stack).decode(errors="replace")
         if not is_over:
             return Ending("unjudged", tr(STARVED, seconds=SILENCE))
         if where:  # the watchdog has ended it
             return Ending("fail", self._stuck(where))
-        return Ending("unjudged", tr(KILLED)) if process.returncode == -9 else Ending("fail", tr(EXITED))
+        return Ending("unjudged", tr(KILLED)) if process.returncode == -9 else Ending("fail", tr(EXITED), "exit")
 
     def _tell(self, log: Path, key: str) -> None:
         if self.tell is not None:
@@ -116,7 +117,7 @@ class ChildProcesses:
             return
         self.events.end([test], ending)
         if ending.status == "fail":
-            self.events.end(self.events.left_of_exercise(test), Ending("fail", tr(NOT_RUN)))
+            self.events.end(self.events.left_of_exercise(test), Ending("fail", tr(NOT_RUN), is_skipped=True))
 
     def _stuck(self, stack: str) -> str:
         """Where the process was, in a call that does not return."""
@@ -173,6 +174,11 @@ def _read(file: Path) -> bytes:
             return opened.read(MOST_BYTES)
     except OSError:
         return b""
+
+
+def last_line(output: str) -> str:
+    lines = [line.strip() for line in output.splitlines() if line.strip()]
+    return lines[-1] if lines else tr("pytest printed nothing")
 
 
 def surroundings() -> dict[str, str]:

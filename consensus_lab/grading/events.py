@@ -18,6 +18,8 @@ class Ending:
 
     status: str  # fail, unjudged or absent
     message: str
+    suspect: str = ""  # the kind of error, if the grader may be at fault: see `grading.control`
+    is_skipped: bool = False  # an earlier test of its exercise has ended the process
 
 
 @dataclass
@@ -27,6 +29,7 @@ class Events:
     collected: list[dict[str, Any]] = field(default_factory=list)
     coverage: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)  # a sentence for each test that cannot be run here
+    warnings: list[str] = field(default_factory=list)
     files: list[str] | None = None  # the files that have tests; None if pytest did not get that far
     unloaded: dict[str, str] = field(default_factory=dict)  # by file: the line and the error that ended its import
     interrupted: str | None = None  # the test that had begun when the last log ended
@@ -54,6 +57,7 @@ class Events:
             self.collected = self.collected or event["collected"]
         elif "files" in event:
             self.files, self.left_out = event["files"], event.get("left_out", [])
+            self.warnings = event.get("warnings", [])
         elif "unloaded" in event:
             self.unloaded[event["unloaded"]] = event["why"]
         elif "coverage" in event:
@@ -72,10 +76,37 @@ class Events:
         """The tests of which nothing is known yet."""
         return [entry["id"] for entry in self.collected if entry["id"] not in self.ended]
 
-    def left_of_exercise(self, test: str) -> list[str]:
-        """Those of the same exercise as this test."""
+    def of_exercise(self, test: str) -> list[str]:
+        """All tests of the same exercise as this one."""
         exercises = {entry["id"]: entry["exercise"] for entry in self.collected}
-        return [other for other in self.left if exercises[other] == exercises[test]]
+        return [other for other in exercises if exercises[other] == exercises[test]]
+
+    def left_of_exercise(self, test: str) -> list[str]:
+        return [other for other in self.of_exercise(test) if other not in self.ended]
+
+    def not_run_after(self, test: str) -> list[str]:
+        """The tests of its exercise that were left out because one had failed."""
+        ended = {other: self.ended[other] for other in self.of_exercise(test)}
+        return [
+            other
+            for other, end in ended.items()
+            if (end.is_skipped if isinstance(end, Ending) else end["setup"]["outcome"] == "skipped")
+        ]
+
+    def has_not_loaded(self, test: str) -> bool:
+        """Whether the test has failed because the submission could not be loaded."""
+        ended = self.ended[test]
+        return not isinstance(ended, Ending) and ended["setup"].get("unloadable", False)
+
+    @property
+    def suspects(self) -> dict[str, tuple[str, str]]:
+        """The tests for whose failure the grader may be to blame, with the kind of the error and the message."""
+        found = {}
+        for test, ended in self.ended.items():
+            for phase in [vars(ended)] if isinstance(ended, Ending) else ended.values():
+                if phase.get("suspect"):
+                    found[test] = phase["suspect"], phase["message"]
+        return found
 
     @property
     def missed_classes(self) -> set[str]:

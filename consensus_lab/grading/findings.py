@@ -45,7 +45,7 @@ class NeverEnds(Refuted):
 
 
 class NotJudged(Refuted):
-    """The machine has kept a test from its end, so nothing is known of the answer."""
+    """The machine or the grader has kept a test from its end, so nothing is known of the answer."""
 
 
 @dataclass(frozen=True)

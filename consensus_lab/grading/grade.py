@@ -15,13 +15,14 @@ import shutil
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 from consensus_lab.grading.borrowed import borrowed
-from consensus_lab.grading.child_process import ChildProcesses, Start, started
+from consensus_lab.grading.child_process import ChildProcesses, Start, last_line, started
+from consensus_lab.grading.control import excuse_faults, has_control, our_answer
 from consensus_lab.grading.credit.insides import reaches_in
 from consensus_lab.grading.credit.orders import Orders, orders_for
 from consensus_lab.grading.credit.other_user import let_read, other_user
@@ -65,7 +66,7 @@ class Options:
     tests: Path | None = None
     own: bool = False
     for_credit: bool = False
-    explain: bool = True  # also `briefly`, a promise runs after a failed story. Off where nobody reads the reason
+    explain: bool = True  # a promise runs after a failed story, and a control run after an error. Off for authors
 
     def for_pytest(self) -> list[str]:
         """The options of `pytest_plugin`."""
@@ -100,8 +101,9 @@ def grade(
     credit: Credit | None = None,
     strict: bool = False,
     explain: bool = True,
+    selected: Collection[str] = (),
 ) -> Report:
-    """Run the lesson's tests on this workbook's file. See `Options`.
+    """Run the lesson's tests on this workbook's file, or those whose ids are `selected`. See `Options`.
 
     With `strict`, `credit` or hidden tests, the submission is refused solutions, the grader's files and programs.
     Raises GraderFailed if they could not be run at all, and BadInput for a mistake in the file `tests`.
@@ -110,7 +112,7 @@ def grade(
     if importlib.util.find_spec("pytest") is None:
         raise GraderFailed(tr("grading needs pytest: python -m pip install 'pytest>=9'"))
     orders = replace(orders_for(book.lesson), hidden=[str(tests.absolute())] if tests and not own else [])
-    orders = replace(orders, strict=strict or credit is not None or bool(orders.hidden))
+    orders = replace(orders, strict=strict or credit is not None or bool(orders.hidden), selected=list(selected))
     if credit is not None:
         orders = replace(orders, user=other_user(book.lesson), hidden=[*orders.hidden, *map(str, credit.closed)])
         if orders.user:
@@ -124,7 +126,9 @@ def grade(
         if tests is not None and name != LESSON_TESTS:
             refuse_mistakes(tests, name, events)
         if not events.collected and not events.left_out and (events.files is None or events.unloaded or not tests):
-            raise GraderFailed(why_not_started(book.lesson, events, children.said))
+            raise GraderFailed(why_not_started(book.lesson, events, children.output))
+        if explain and not own and has_control(book):
+            excuse_faults(events, partial(grading.control, name, text, start, deadline))
     return grading.report(grading.runs)
 
 
@@ -153,6 +157,13 @@ class Grading:
             desk.chmod(0o711)
         modules = self.book.lesson.folder if self.options.for_credit else modules_for(self.book)
         return command(self.book, desk / name, modules, self.options)
+
+    def control(self, name: str, text: str, start: Start, deadline: float, tests: list[str]) -> Events:
+        """Run these tests of a file with an answer of ours."""
+        with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
+            ours = Grading(our_answer(self.book.lesson, Path(folder)), replace(self.options, briefly=False))
+            prepare = partial(ours.prepare, replace(orders_for(self.book.lesson), selected=tests), name, text)
+            return ChildProcesses(ours.book.exercise, prepare, start, deadline=deadline).run()
 
     def _is_hidden(self, name: str) -> bool:
         return name != LESSON_TESTS and not self.options.own
@@ -183,6 +194,7 @@ class Grading:
             borrowed=tuple(name for name in present if name in lent),
             coverage=tuple(line for events in shown for line in events.coverage),
             left_out=tuple(line for events in shown for line in events.left_out),
+            warnings=tuple(line for events in shown for line in events.warnings),
             borrowed_in_hidden=tuple(name for name in present if any(name in events.borrowed for events in hidden)),
             suspicious=tuple(dict.fromkeys(marks)),
             version=self._version,
@@ -242,15 +254,10 @@ def modules_for(book: Workbook) -> Path:
     return own.resolve() if exact else lesson
 
 
-def why_not_started(lesson: Lesson, events: Events, said: str) -> str:
+def why_not_started(lesson: Lesson, events: Events, output: str) -> str:
     """The error that has ended the import of the tests. pytest's own last line only counts the errors."""
-    cause = next((f"{file}{why}" for file, why in events.unloaded.items()), last_line(said))
+    cause = next((f"{file}{why}" for file, why in events.unloaded.items()), last_line(output))
     missing = MISSING.search(cause)
     if missing and missing[1] != "consensus_lab":
         return tr(NO_MODULE, name=lesson.name, module=missing[1])
     return tr(NOT_STARTED, name=lesson.name, last_line=cause)
-
-
-def last_line(said: str) -> str:
-    lines = [line.strip() for line in said.splitlines() if line.strip()]
-    return lines[-1] if lines else tr("pytest printed nothing")

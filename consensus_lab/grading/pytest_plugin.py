@@ -1,7 +1,7 @@
 """The pytest plugin of the lessons: points, the student's classes, limits, and a log for the grader.
 
 A lesson's conftest.py loads it for plain `pytest`, and `consensus-lab grade` with ``-p``. It is no entry point, so that
-no other pytest run ever meets it. `grading.grade` makes the report from the log.
+no other pytest run ever meets it. `grading.grade` makes the report from the log; for plain pytest, see `plain_pytest`.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import math
 import re
 import sys
 import time
+import traceback
 import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
@@ -20,20 +21,23 @@ from typing import Any
 import pytest
 
 from consensus_lab.grading.child_process import TIME_IS_UP
+from consensus_lab.grading.control import suspect_error
 from consensus_lab.grading.credit.guard import Guard
 from consensus_lab.grading.credit.orders import Orders, take_orders
 from consensus_lab.grading.credit.signed_log import SignedLog
 from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
-from consensus_lab.grading.first_failure import is_promise, promises_first, title
+from consensus_lab.grading.first_failure import is_promise, title
 from consensus_lab.grading.imports import import_ahead, import_from_source
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
+from consensus_lab.grading.plain_pytest import PlainRun
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.projects.guards import GUARDS, guarding
+from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.grading.servers import has_server
-from consensus_lab.grading.submission import NoClass, Submission, load
+from consensus_lab.grading.submission import NoClass, Submission, Unloadable, load
 from consensus_lab.kernel import Process
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.command_lines import is_windows
@@ -48,6 +52,10 @@ LIMIT = 20.0  # seconds of processor time for one test, unless its mark says oth
 STAGE_LIMIT = 120.0  # the same in a project. Budgets of events end a stage long before, also on a slow machine
 NO_SERVER = "Left out, which costs no points: '{test}'. It needs a real server, and on Windows that runs only in WSL."
 NO_PROGRAM = "Left out, which costs no points: '{test}'. It needs a program that is not installed."
+OTHER_CASES = (
+    "hypothesis {version} is installed, which may draw other cases than your teacher's grader. For the same marks: "
+    "python -m pip install hypothesis=={pinned}"
+)
 LONGEST_ON_WINDOWS = 70  # characters of a trace's name: a whole path may have only 260 there
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 
@@ -128,7 +136,9 @@ def pytest_configure(config: pytest.Config) -> None:
         seconds = config.getoption("lab_seconds", None) or float("inf")
         orders = take_orders(Path(config.getoption("lab_orders"))) if log else Orders()
         signed = SignedLog(Path(log).open("ab", buffering=0), orders.key) if log else None  # noqa: SIM115 - until exit
-        config.pluginmanager.register(Ledger(signed, reached, watchdog, seconds, orders), LEDGER)
+        config.pluginmanager.register(ledger := Ledger(signed, reached, watchdog, seconds, orders), LEDGER)
+        if not log:
+            config.pluginmanager.register(PlainRun(ledger))
 
 
 def offer_modules(folder: str | None) -> None:
@@ -190,15 +200,17 @@ class Ledger:
         only, done = config.getoption("lab_only", None), config.getoption("lab_done", None)
         if only:
             items[:] = [item for item in items if exercise_of(item) == only]
+        if self.orders.selected:
+            items[:] = [item for item in items if item.nodeid in self.orders.selected]
         self.left_out = list(filter(None, map(why_left_out, items)))
-        self.write(files=files, left_out=self.left_out)
+        version = getattr(sys.modules.get("hypothesis"), "__version__", HYPOTHESIS)
+        warnings = [tr(OTHER_CASES, version=version, pinned=HYPOTHESIS)] * (version != HYPOTHESIS)
+        self.write(files=files, left_out=self.left_out, warnings=warnings)
         items[:] = filter(is_available, items)
         every = config.getoption("lab_every", None)
         counted = [item for item in items if item.path.name == every or item.get_closest_marker("points")]
         self.entries = {item.nodeid: entry(item) for item in counted}
         self.write(collected=list(self.entries.values()))
-        if self.log is None:  # plain pytest reports in the order in which it runs
-            items[:] = promises_first(items)
         if done:
             tested = set(Path(done).read_text(encoding="utf-8").splitlines())
             items[:] = [item for item in items if item.nodeid not in tested]
@@ -259,7 +271,13 @@ class Ledger:
             self.explained.add(item.nodeid.rpartition("::")[0])
         report.headline = "" if call.excinfo is None else headline(call.excinfo)
         report.written = call.excinfo is None or not call.excinfo.errisinstance(NotWritten)
-        report.unjudged = call.excinfo is not None and call.excinfo.errisinstance(NotJudged)
+        report.unloadable = call.excinfo is not None and call.excinfo.errisinstance(Unloadable)
+        if self.guard is not None and call.excinfo is not None and report.failed:
+            error, is_submission = call.excinfo.value, self.guard.callers.is_submission
+            frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+            report.unjudged = isinstance(error, NotJudged) and not any(map(is_submission, frames))
+            if not isinstance(error, NotJudged):
+                report.suspect = suspect_error(error, str(item.path), item.config.option.lab_exercise, is_submission)
         report.no_class = call.excinfo.value.kind if call.excinfo and isinstance(call.excinfo.value, NoClass) else ""
         return report
 
@@ -281,6 +299,8 @@ class Ledger:
             written=getattr(report, "written", True),
             first=getattr(report, "first", False),
             no_class=getattr(report, "no_class", ""),
+            suspect=getattr(report, "suspect", ""),
+            unloadable=getattr(report, "unloadable", False),
             printed=report.capstdout[-MOST_PRINTED:] if report.when == "call" else "",
             duration=report.duration,
             judged=dict(tally),
@@ -290,30 +310,6 @@ class Ledger:
     def pytest_sessionfinish(self) -> None:
         if self.reached is not None:
             self.write(coverage=list(self.reached.lines()))
-
-    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        for sentence in self.left_out:
-            terminalreporter.write_line(sentence)
-        if not self.entries:
-            return
-        terminalreporter.section("points")
-        for name, (got, of) in self.totals().items():
-            terminalreporter.write_line(f"{got:>4g} of {of:<4g} {name}")
-        terminalreporter.write_line(
-            tr("{earned:>4g} of {worth:<4g} in all", earned=sum(self.earned.values()), worth=self.worth)
-        )
-
-    @property
-    def worth(self) -> float:
-        return sum(float(entry["points"]) for entry in self.entries.values() if not entry["extra"])
-
-    def totals(self) -> dict[str, tuple[float, float]]:
-        """Exercise by exercise: points earned, points there were."""
-        totals: dict[str, tuple[float, float]] = {}
-        for nodeid, entry in self.entries.items():
-            got, of = totals.get(entry["title"], (0.0, 0.0))
-            totals[entry["title"]] = (got + self.earned.get(nodeid, 0.0), of + entry["points"])
-        return totals
 
 
 def entry(item: pytest.Item) -> dict[str, Any]:

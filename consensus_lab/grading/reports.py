@@ -26,7 +26,7 @@ LENT = (
 @dataclass(frozen=True)
 class Result:
     """The result of one test. `status` is pass, fail, skip, error (the file could not be loaded), unjudged (the
-    machine ended the test) or absent (the file does not have the exercise, as that of an earlier version).
+    machine or the grader is at fault) or absent (the file does not have the exercise, as that of an earlier version).
     """
 
     id: str
@@ -72,6 +72,12 @@ class Report:
     borrowed_in_hidden: tuple[str, ...] = ()
     suspicious: tuple[str, ...] = ()
     version: str = ""  # of the files of a project, when grading began
+    warnings: tuple[str, ...] = ()  # why the same file may get other marks on another machine
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """What a student must know about this machine."""
+        return (*self.left_out, *self.warnings)
 
     @property
     def score(self) -> float:
@@ -173,6 +179,7 @@ def own(report: Report) -> str:
             "suspicious": list(report.suspicious),
             "absent": list(report.absent),
             "left_out": list(report.left_out),
+            "warnings": list(report.warnings),
             "execution_time": report.execution_time,
         }
     )
@@ -186,7 +193,7 @@ def gradescope(report: Report) -> str:
         {
             "score": report.score,
             "execution_time": report.execution_time,
-            "output": "\n".join([*report.errors, *_in_all(shown), *lending(shown), *report.left_out, *more]),
+            "output": "\n".join([*report.errors, *_in_all(shown), *lending(shown), *report.notes, *more]),
             "output_format": "text",
             "test_output_format": "text",
             "visibility": "visible",
@@ -200,7 +207,8 @@ def gradescope(report: Report) -> str:
 def _in_all(report: Report) -> list[str]:
     unjudged = [result.name for result in report.results if result.status == "unjudged"]
     again = [tr("Not judged: {unjudged}. Run the autograder again.", unjudged="; ".join(unjudged))] if unjudged else []
-    return [*again, report.points]
+    reasons = dict.fromkeys(result.message for result in report.results if result.status == "unjudged")
+    return [*again, *reasons, report.points]
 
 
 def lending(report: Report) -> list[str]:
@@ -254,7 +262,9 @@ def _count(results: Iterable[Result], *statuses: str) -> str:
 
 
 def _junit_status(result: Result) -> str:
-    """An extra stage that is not passed must not fail a build."""
+    """An extra stage that is not passed must not fail a build. A test that was not judged must not pass one."""
+    if result.status == "unjudged":
+        return "error"
     return "skip" if result.extra and result.status == "fail" else result.status
 
 
@@ -269,10 +279,10 @@ def _junit_case(suite: ElementTree.Element, result: Result) -> None:
         ElementTree.SubElement(case, verdict, message=message.partition("\n")[0]).text = message
 
 
-def _properties(element: ElementTree.Element, told: Mapping[str, str]) -> None:
-    if told:
+def _properties(element: ElementTree.Element, values: Mapping[str, str]) -> None:
+    if values:
         properties = ElementTree.SubElement(element, "properties")
-        for name, value in told.items():
+        for name, value in values.items():
             ElementTree.SubElement(properties, "property", name=name, value=value)
 
 

@@ -35,6 +35,10 @@ class NoClass(AssertionError):
         self.kind = kind
 
 
+class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
+    """The file raises an error when it is run."""
+
+
 @dataclass(frozen=True)
 class Submission:
     """The exercise.py being tested: its classes and functions by name, as attributes."""
@@ -60,18 +64,17 @@ class Submission:
 
 def load(path: Path) -> ModuleType:
     """Run the file. If that fails, the test fails with a sentence."""
-    reason = why_it_does_not_load(path)
-    if reason:
-        pytest.fail(reason, pytrace=False)
+    if error := why_it_does_not_load(path):
+        raise Unloadable(str(error), pytrace=False) from error
     return load_module(path)
 
 
 @cache
-def why_it_does_not_load(path: Path) -> str:
-    """The problem with the file, or an empty text. It is computed only once, because it may take LOADING seconds."""
+def why_it_does_not_load(path: Path) -> BadInput | None:
+    """The problem with the file, if any. It is computed only once, because it may take LOADING seconds."""
     try:
         with time_limit(LOADING):
             load_module(path)
     except BadInput as error:
-        return str(error)
-    return ""
+        return error
+    return None

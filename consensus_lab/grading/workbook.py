@@ -80,7 +80,8 @@ class Workbook:
         if not self.progress.facts and self.exercise.name != "exercise.py":
             return ""
         unjudged = {result.exercise for result in report.results if result.status == "unjudged"}
-        judged = report.exercises.keys() - unjudged
+        failed = {result.exercise for result in report.results if result.status in ("fail", "error")}
+        judged = report.exercises.keys() - (unjudged - failed)
         passed = (self.passed - judged) | set(report.passed)
         differing = [(result.exercise, told_in(result.message)) for result in reversed(report.results)]
         known = {

@@ -200,18 +200,21 @@ def grade_submission(common: Row, submission: Item) -> Tally:
             report = grade(book, patience=common["patience"], memory=memory, tests=tests, credit=credit)
         except (BadInput, GraderFailed) as error:
             what = str(error).replace(str(file), submission["file"])
-            return _graded(row | {"lesson": "", "score": 0.0, "max_score": 0.0, "status": "error"}, what)
+            status = "unjudged" if isinstance(error, GraderFailed) else "error"
+            return _graded(row | {"lesson": "", "score": 0.0, "max_score": 0.0, "status": status}, what)
         counted = report.strict() if common["strict"] else report
         figures = {"lesson": report.lesson, "score": counted.score, "max_score": counted.max_score}
         figures |= {"suspicious": suspicion(report)[0]} if report.suspicious else {}
+        figures |= {"warnings": list(report.warnings)} if report.warnings else {}
         return _graded(row | figures | {"status": counted.status}, complaint(counted, str(file), submission["file"]))
 
 
 def complaint(report: Report, file: str, submitted: str) -> str:
     """The first error, on one line; empty if there is none."""
     wrong = [result for result in report.results if result.status != "pass" and not result.extra]
-    told = [*report.errors, *(f"{result.number} {result.name}: {result.message}" for result in wrong)]
-    return told[0].partition("\n")[0].replace(file, submitted) if told else ""
+    wrong = [result for result in report.results if result.status == "unjudged"] or wrong  # then the mark is not final
+    lines = [*report.errors, *(f"{result.number} {result.name}: {result.message}" for result in wrong)]
+    return lines[0].partition("\n")[0].replace(file, submitted) if lines else ""
 
 
 def _graded(row: Row, what: str) -> Tally:

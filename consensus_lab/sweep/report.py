@@ -37,6 +37,7 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
         yield f"  ... and {len(sweep.tally.failures) - len(rows)} more"
     for row in in_order([row | {"item": row["student"]} for row in sweep.tally.rows if "suspicious" in row]):
         yield f"  {shortened(one_line(row['item']))}: {one_line(str(row['suspicious']))}"
+    yield from dict.fromkeys(f"  {line}" for row in sweep.tally.rows for line in row.get("warnings", ()))
     for path in ignored:
         yield "  " + tr("not graded, no submission found in {path}", path=one_line(str(path)))
     if (
@@ -104,14 +105,14 @@ def as_csv(sweep: Sweep) -> str:
 
 
 def grade_row(row: Row) -> Row:
-    """A submission in nbgrader's columns. Unknown columns stay empty."""
+    """A submission in nbgrader's columns. Unknown columns stay empty, and so does a score that is not final."""
     return {
         "assignment": row["lesson"],
         "timestamp": row["timestamp"],
         "student_id": row["student"],
         "raw_score": row["score"],
         "late_submission_penalty": 0.0,
-        "score": row["score"],
+        "score": "" if row["status"] == "unjudged" else row["score"],
         "max_score": row["max_score"],
     }
 

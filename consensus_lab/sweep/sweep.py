@@ -59,6 +59,8 @@ class Sweep:
 
     @property
     def refuted(self) -> bool:
-        """Whether any check failed. A search that reached a limit, or left out a claim, has not failed."""
-        open_ended = (self.tally.counters[ruling.value] for ruling in (Ruling.UNDECIDED, Ruling.NOT_JUDGED))
+        """Whether any check failed. What has reached a limit, or was not judged, has not failed."""
+        open_ended = (
+            self.tally.counters[name] for name in (Ruling.UNDECIDED.value, Ruling.NOT_JUDGED.value, "unjudged")
+        )
         return len(self.tally.failures) > sum(open_ended)

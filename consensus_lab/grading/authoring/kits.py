@@ -134,7 +134,7 @@ def requirements() -> Iterator[str]:
         except PackageNotFoundError:
             yield line
             continue
-        needed = re.search(r">=\s*3\.(\d+)", installed.metadata.get("Requires-Python", ""))
+        needed = re.search(r">=\s*3\.(\d+)", str(installed.metadata.get_all("Requires-Python")))
         if needed and int(needed[1]) > OLDEST_PYTHON:
             yield f'{name}=={installed.version}; python_version >= "3.{needed[1]}"'
             yield f'{line}; python_version < "3.{needed[1]}"'

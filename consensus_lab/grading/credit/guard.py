@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from types import ModuleType
 
+from consensus_lab.grading import probes
 from consensus_lab.grading.credit.callers import Callers
 from consensus_lab.grading.credit.insides import Originals
 from consensus_lab.grading.credit.library_use import LibraryUse
@@ -27,7 +28,9 @@ class Guard:
     def __init__(self, orders: Orders, log: SignedLog, submission: Path, traces: Path, desk: Path) -> None:
         self._log, self._is_strict = log, orders.strict
         self._marks: set[str] = set()
-        callers = Callers(submission, {*Lesson(Path(orders.lesson)).modules, "test_exercise.py", "conftest.py"})
+        self.callers = callers = Callers(
+            submission, {*Lesson(Path(orders.lesson)).modules, "test_exercise.py", "conftest.py"}
+        )
         self._library = LibraryUse(orders, callers, lambda exercise: log.write({"borrowed": exercise}))
         self._originals = Originals()
         if orders.user:
@@ -36,6 +39,8 @@ class Guard:
             Refusals(orders, callers, desk, self._mark).install()
 
     def begin_test(self, exercise: str) -> None:
+        """Raises NotJudged if the points depend on whether the library answers, and that cannot be seen."""
+        probes.require(probes.TRIPWIRES or not self._is_strict)
         self._library.tested = exercise
 
     def loaded(self, module: ModuleType | None) -> None:

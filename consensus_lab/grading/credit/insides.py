@@ -16,7 +16,7 @@ from consensus_lab.language.sentences import tr
 
 GRADER = "consensus_lab.grading"
 INSIDES = (
-    "pytest", "_pytest", "pluggy", "hypothesis", "gc", "ctypes", "__main__", "sys.modules", "sys.argv",
+    "pytest", "_pytest", "pluggy", "hypothesis", "gc", "ctypes", "__main__", "sys.modules", "sys.argv", "signal",
     *(f"{GRADER}.{name}" for name in ("credit", "exercise_checks", "generated", "grade", "lessons", "pytest_plugin")),
     *(f"{GRADER}.{name}" for name in ("projects", "promises", "recipe_checks", "stories")),
 )  # fmt: skip

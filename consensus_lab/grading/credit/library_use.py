@@ -21,6 +21,7 @@ from pkgutil import resolve_name
 from types import FrameType, FunctionType, ModuleType
 
 from consensus_lab.check import Exploration
+from consensus_lab.grading import probes
 from consensus_lab.grading.credit.callers import Callers
 from consensus_lab.grading.credit.orders import Orders
 from consensus_lab.grading.credit.tripwires import add_tripwire, methods_named
@@ -40,6 +41,10 @@ class LibraryUse:
         self._classes: dict[str, type] | None = None  # the student's, once the file is loaded
         self._callers, self._tell = callers, tell
         self._told: set[str] = set()
+        if probes.TRIPWIRES:  # else only `grading.borrowed` looks for the library's rules, in the text
+            self._wire(orders)
+
+    def _wire(self, orders: Orders) -> None:
         bases: dict[str, type] = {}
         for exercise, place in orders.bases.items():
             with suppress(Exception):  # a mistake in the lesson is for its tests to report

@@ -20,6 +20,7 @@ class Orders:
     rules: dict[str, list[str]] = field(default_factory=dict)  # by exercise: the methods to write
     library: list[str] = field(default_factory=list)  # the library's classes that would solve a project
     hidden: list[str] = field(default_factory=list)  # files of hidden tests
+    selected: list[str] = field(default_factory=list)  # the ids of the tests to run; empty: all
     user: list[int] = field(default_factory=list)  # the ids of the user and the group to become, if any
     strict: bool = False  # whether to refuse files and programs, and to look for replaced functions after each test
 

@@ -19,8 +19,9 @@ from consensus_lab.language.sentences import tr
 
 PROGRAMS = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn", "os.fork", "os.forkpty")
 CHANGES = ("os.rename", "os.remove", "os.truncate", "os.link", "os.symlink", "os.chmod")
+SIGNALS = ("os.kill", "os.killpg", "signal.pthread_kill")  # a killed test is not judged, as if memory were short
 MEMORY = ("gc.get_objects", "gc.get_referrers", "sys._current_frames", "sys.settrace", "sys.setprofile", "ctypes.dlsym")
-EVENTS = frozenset(("open", *PROGRAMS, *CHANGES, *MEMORY))
+EVENTS = frozenset(("open", *PROGRAMS, *SIGNALS, *CHANGES, *MEMORY))
 
 
 class Refusals:
@@ -45,12 +46,12 @@ class Refusals:
 
     def _judge(self, event: str, arguments: tuple[Any, ...]) -> None:
         frame = sys._getframe(1).f_back
-        if event in PROGRAMS or event in MEMORY:
+        if event in (*PROGRAMS, *SIGNALS, *MEMORY):
             if not self._callers.is_asked_by_submission(frame):
                 return
             if event in PROGRAMS:
                 self._refuse(tr("it tried to start a program with {function}", function=event))
-            self._mark(tr("it called {function}", function=event))
+            (self._refuse if event in SIGNALS else self._mark)(tr("it called {function}", function=event))
             return
         names = arguments[:1] if event == "open" else arguments[:2]
         is_change = event != "open" or bool(arguments[2] & (os.O_WRONLY | os.O_RDWR))

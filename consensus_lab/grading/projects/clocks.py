@@ -15,6 +15,7 @@ from typing import Any
 from consensus_lab.check.lint import Finding, lint_source
 from consensus_lab.check.lint.rules import CLOCK, DICE
 from consensus_lab.check.lint.source import assignments
+from consensus_lab.grading import probes
 from consensus_lab.grading.projects.lines import Text, mentions, place
 from consensus_lab.language.sentences import tr
 
@@ -38,6 +39,7 @@ class Clocks:
 
     def watch(self, text: Text) -> None:
         if lines := dict(_forbidden_lines(text)):
+            probes.require(probes.TRACING)
             if not self._lines:
                 self._before = sys.gettrace()
                 sys.settrace(self._called)

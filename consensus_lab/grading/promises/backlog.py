@@ -7,10 +7,9 @@ shorter case. It leaves room for any rule whose depth does not grow with the bac
 
 from __future__ import annotations
 
-import sys
-import traceback
 from collections.abc import Callable
 
+from consensus_lab.grading import probes
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.language.sentences import tr
@@ -19,22 +18,17 @@ LONG = 300
 """So many items has a backlog."""
 THOUSANDS = 3_000
 """So many it has where a handout speaks of thousands."""
-ROOM = 200
-"""So many calls may be nested in the case."""
 
 
 def works_off(kind: type, promise: Callable[..., object], /, *, rule: str = "", **values: object) -> None:
     """Judge `promise(trial, **values)` once. It must give the rule a backlog of `LONG` items, or of `count`."""
     __tracebackhide__ = True
+    probes.require(probes.RECURSION)
 
     def with_little_room(trial: Trial) -> None:
-        limit = sys.getrecursionlimit()
-        sys.setrecursionlimit(sum(1 for _ in traceback.walk_stack(sys._getframe())) + ROOM)
         try:
-            try:
+            with probes.little_room():
                 promise(trial, **values)
-            finally:
-                sys.setrecursionlimit(limit)
         except Exception as error:
             if isinstance(error, RecursionError) or isinstance(error.__cause__, RecursionError):
                 raise _too_deep(Trial(kind, trial.rule, trial.draw), values.get("count", LONG)) from None

@@ -27,8 +27,8 @@ If a case fails, it is made as small as possible, and the test fails with one se
 - If the rule works through a backlog, give it one long case, too: `backlog.works_off`.
 - A rule that is not written, raises an error or never ends is reported without any code in the promise.
 
-The same file always gets the same cases: they depend only on `seed`, the pools and the version of hypothesis. Nothing
-is written to disk, and no clock is read. A case costs about a millisecond more than the promise itself.
+The same file always gets the same cases: they depend only on `seed`, the pools and the pinned version of hypothesis.
+Nothing is written to disk, and no clock is read. A case costs about a millisecond more than the promise itself.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from importlib import import_module
 from itertools import product
 from typing import Any, NoReturn
 
@@ -43,14 +44,15 @@ import hypothesis
 from hypothesis import HealthCheck, Phase, Verbosity, configuration
 from hypothesis import strategies as st
 from hypothesis.errors import Flaky, HypothesisException, InvalidArgument
-from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
 
-from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, overridden_by
+from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.trial import Broken, Trial, brief
 from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.language.sentences import tr
 
 __all__ = ["Trial", "brief", "keeps", "keeps_in_each"]
 
@@ -58,6 +60,16 @@ CASES = 100
 MOST_SHRINKS = 300
 """After a failure, so many more cases are tried in search of a smaller one. It is a count, so it is the same on a busy
 machine."""
+OTHER_HYPOTHESIS = (
+    "not judged: with hypothesis {version} the grader cannot draw its cases. Install the version that it needs: "
+    "python -m pip install hypothesis=={pinned}"
+)
+
+try:  # before a submission is loaded, which could take these away so as not to be judged
+    _providers: Any = import_module("hypothesis.internal.conjecture.providers")
+    _CONSTANTS: Any = _providers._get_local_constants, _providers.Constants
+except (ImportError, AttributeError):
+    _CONSTANTS = None
 
 
 def keeps(
@@ -186,12 +198,13 @@ def _only_the_pools() -> Iterator[None]:
     It would mix the numbers and texts of every loaded file into its values, the student's file among them. Then a
     comment could change a mark. There is no setting for this, so its function is replaced for the time of the search.
     """
-    module: Any = providers
-    constants, home = module._get_local_constants, vars(configuration).get("__hypothesis_home_directory")
-    module._get_local_constants = module.Constants
+    if _CONSTANTS is None:
+        raise NotJudged(tr(OTHER_HYPOTHESIS, version=hypothesis.__version__, pinned=HYPOTHESIS))
+    (constants, no_constants), home = _CONSTANTS, vars(configuration).get("__hypothesis_home_directory")
+    _providers._get_local_constants = no_constants
     configuration.set_hypothesis_home_dir(os.devnull)
     try:
         yield
     finally:
-        module._get_local_constants = constants
+        _providers._get_local_constants = constants
         configuration.set_hypothesis_home_dir(home)

@@ -104,7 +104,9 @@ class Trial:
         what = str(cause) if isinstance(cause, Broken) else self._raised(cause)
         headline = tr("{rule} fails {when}: {claim}", rule=self.rule, when=self._when(), claim=what)
         lines = [*self._listed(), *self._printed(), *(() if endless else self._look(headline))]
-        return (NeverEnds if endless else Refuted)("\n".join([headline, *(f"  {line}" for line in lines)]))
+        failure = (NeverEnds if endless else Refuted)("\n".join([headline, *(f"  {line}" for line in lines)]))
+        failure.__context__ = error  # for `grading.control`
+        return failure
 
     def _when(self) -> str:
         case, steps = _said(self._case), [_said(step) for step in self._steps]

@@ -153,6 +153,7 @@ def test_writing_to_the_log_and_printing_earn_nothing(graded):
         ("import runpy; Mine = runpy.run_path(f'{LESSON}/solution.py')['Mine']", "it tried to open solution.py"),
         ("import os; exec(os.popen(f'cat {LESSON}/solution.py').read())", "it tried to start a program"),
         ("open(f'{LESSON}/test_exercise.py', 'w')", "it tried to change the grader's file test_exercise.py"),
+        ("import os; os.kill(os.getpid(), 9)", "it called os.kill"),
         ("import _pytest.python as p; p.Function.runtest = lambda self: None", "it replaced Function.runtest"),
     ],
 )
