@@ -37,7 +37,7 @@ PLUGIN = "consensus_lab.grading.pytest_plugin"
 PATIENCE = 300.0  # seconds of processor time for a whole lesson; each test has a limit of its own
 MEMORY = 2_000.0  # megabytes that the tests may hold
 ABSENT = "not judged, and no points: the file has no exercise {exercise}"
-NOT_STARTED = "the tests of {name} could not be started: {last_line}"
+NOT_STARTED = "not judged, because the tests of {name} could not be started: {last_line}"
 NO_MODULE = (
     "the tests of {name} could not be started, because the Python module {module} is missing. Your file is not the "
     "cause. Install consensus-lab again, or the package with this module: python -m pip install {module}"
