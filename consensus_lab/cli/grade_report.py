@@ -15,7 +15,7 @@ from consensus_lab.check.lint import Finding
 from consensus_lab.check.lint.rules import CLOCK, DICE, SHARED
 from consensus_lab.cli.stage_report import stage_advice
 from consensus_lab.cli.terminal_lines import fitted, terminal_width
-from consensus_lab.grading.difference_from_library import LINES, told_in, without_the_answer
+from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import LOOK, command_in, without_the_run
 from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.own_tests import NOT_REFUTED
@@ -139,7 +139,7 @@ def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
     headline, *details = message.splitlines() or [""]
     yield click.style(f"        {headline}", bold=True)
     if not at_length:
-        differing = len(told_in(result.message)) and LINES
+        differing = len(difference_in(result.message)) and LINES
         printing = (at for at, line in enumerate(details) if line.strip() == tr("It printed:"))
         details = details[next(printing, -1 - differing) :]
     for line in details:

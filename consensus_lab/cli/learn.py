@@ -224,9 +224,9 @@ def hint(lesson: str, named: str, every: bool) -> None:
         say(line)
     if not_stored := book.remember():
         say(tr("Your progress is not stored: {not_stored}", not_stored=not_stored))
-    if not left and (told := book.difference(exercise)):
+    if not left and (difference := book.difference(exercise)):
         click.echo("\n" + tr("When you graded it last:"))
-        for line in told:
+        for line in difference:
             say(f"  {line}")
 
 

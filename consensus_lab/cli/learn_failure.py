@@ -12,7 +12,7 @@ from collections.abc import Sequence
 import click
 
 from consensus_lab.cli.terminal_lines import broken
-from consensus_lab.grading.difference_from_library import told_in
+from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.findings import command_in, without_steps, without_the_run
 from consensus_lab.grading.reports import Result
 from consensus_lab.language.sentences import tr
@@ -30,7 +30,7 @@ def short_failure(result: Result, width: int, height: int) -> list[str]:
     """The failure in so many rows. Its first sentence is always whole."""
     message = without_steps(result.message) if result.written else without_the_run(result.message)
     headline, *details = message.splitlines() or [""]
-    left_out = told_in(result.message)
+    left_out = difference_in(result.message)
     details = [line for line in details if line.strip() not in left_out and not command_in(line)]
     cause = rows_of([f"{INDENT}{result.number} {result.name}", INDENT + click.style(headline, bold=True)], width)
     has_run = result.written and command_in(result.message)

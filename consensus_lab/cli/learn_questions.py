@@ -156,10 +156,16 @@ class Questions:
             for lines in (self._story(), self._asking(width))
         )
         slide = self.deck.slide(self.at)
-        said = broken(f"{self.at}/{slide.last}  {slide.sentence}", width).split("\n")
-        room = min(max(height - len(above) - len(below) - max(len(said), 2), LOWEST), HIGHEST)
+        caption = broken(f"{self.at}/{slide.last}  {slide.sentence}", width).split("\n")
+        room = min(max(height - len(above) - len(below) - max(len(caption), 2), LOWEST), HIGHEST)
         picture = ["".join(map(_styled, line)).rstrip() for line in draw_picture(slide, width - 1, room).lines]
-        return [*above, *picture, *(click.style(line, dim=True) for line in said), *[""] * (len(said) < 2), *below]
+        return [
+            *above,
+            *picture,
+            *(click.style(line, dim=True) for line in caption),
+            *[""] * (len(caption) < 2),
+            *below,
+        ]
 
     def _story(self) -> Iterator[str]:
         story, marks = self.present.story, " ".join(map(self._mark, self.questions))
@@ -184,8 +190,8 @@ class Questions:
             yield tr("Press a letter. Your choice is written into your file.")
         elif is_right:
             outcome = tr("In the end: {outcome}.", outcome=story.in_words(chosen))
-            told = tr("The run goes on to its end.") if self.to_play else outcome
-            yield click.style(tr("Right.") + " ", fg="green", bold=True) + told
+            ending = tr("The run goes on to its end.") if self.to_play else outcome
+            yield click.style(tr("Right.") + " ", fg="green", bold=True) + ending
         else:
             yield click.style(tr("No.") + " ", fg="red", bold=True) + story.advice
 

@@ -101,7 +101,9 @@ class ChildProcesses:
             return Ending("unjudged", tr(STARVED, seconds=SILENCE))
         if where:  # the watchdog has ended it
             return Ending("fail", self._stuck(where))
-        return Ending("unjudged", tr(KILLED)) if process.returncode == -9 else Ending("fail", tr(EXITED), suspect=tr(EXITED))
+        if process.returncode == -9:
+            return Ending("unjudged", tr(KILLED))
+        return Ending("fail", tr(EXITED), suspect=tr(EXITED))
 
     def _tell(self, log: Path, key: str) -> None:
         if self.tell is not None:

@@ -57,7 +57,7 @@ class Difference:
             yield "  " + tr("library: {reference}", reference=self.reference)
 
 
-def told_in(message: str) -> list[str]:
+def difference_in(message: str) -> list[str]:
     """The lines of a report's message that describe a difference, if it has one."""
     lines = [line.strip() for line in message.splitlines()]
     headlines = tr(HEADLINE), tr(OWN_HEADLINE)
@@ -67,10 +67,10 @@ def told_in(message: str) -> list[str]:
 
 def without_the_answer(message: str) -> str:
     """A message that says where the student's rule differs, but not what the library does: that is often the answer."""
-    told = told_in(message)
-    if len(told) < LINES:
+    lines = difference_in(message)
+    if len(lines) < LINES:
         return message
-    before, _, after = message.rpartition(told[-1])
+    before, _, after = message.rpartition(lines[-1])
     return before + tr("The last hint shows what our rule does there.") + after
 
 
@@ -179,8 +179,8 @@ def _differing_facts(mine: Processes, theirs: Processes, address: Address) -> tu
         return None
     here, there = mine[address].facts(), theirs[address].facts()
     changed = [name for name in there if render(here.get(name)) != render(there[name])]
-    return (_told(here, changed), _told(there, changed)) if changed else None
+    return (_fields_in_words(here, changed), _fields_in_words(there, changed)) if changed else None
 
 
-def _told(facts: Mapping[str, Any], names: Sequence[str]) -> str:
+def _fields_in_words(facts: Mapping[str, Any], names: Sequence[str]) -> str:
     return tr("leaves {fields}", fields=", ".join(f"{name} = {render(facts.get(name))}" for name in names))

@@ -174,7 +174,7 @@ def answer_to(question: Callable[[T], Any], asked: T, finding: Finding) -> str:
     """
     __tracebackhide__ = True
     try:
-        said = question(asked)
+        answer = question(asked)
     except NotImplementedError as error:
         not_written(error, finding).refute()
     except (Exception, SystemExit) as error:
@@ -189,11 +189,11 @@ def answer_to(question: Callable[[T], Any], asked: T, finding: Finding) -> str:
             where=where,
         )
         replace(finding.because(what), kind=kind).refute()
-    if not isinstance(said, str):
+    if not isinstance(answer, str):
         finding.because(
-            tr("{name} must answer with text, not with {said!r}", name=question.__name__, said=said)
+            tr("{name} must answer with text, not with {answer!r}", name=question.__name__, answer=answer)
         ).refute()
-    return said
+    return answer
 
 
 # -- many runs -------------------------------------------------------------------------------------------------------

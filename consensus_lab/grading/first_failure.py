@@ -34,13 +34,13 @@ def promises_first(tests: Iterable[Any]) -> list[Any]:
 
 def in_its_story(error: BaseException | None, line: str) -> str:
     """What has happened instead of this `line` of a script, and which story that breaks."""
-    told, story = translated(str(error)), title.get()
+    reason, story = translated(str(error)), title.get()
     if not isinstance(error, Unmet):
-        told = tr("the story does not go as the script says: {told}", told=told)
+        reason = tr("the story does not go as the script says: {reason}", reason=reason)
     if not story:
-        return told
+        return reason
     if not isinstance(error, Unmet) or not error.claim:
-        return tr('{found}, so the story "{story}" does not come true.', found=told, story=story)
+        return tr('{found}, so the story "{story}" does not come true.', found=reason, story=story)
     comment = line.partition("  # ")[2].strip()
     return tr(
         '{found}, so the story "{story}" does not come true. It needs {claim} here.',

@@ -222,9 +222,9 @@ class Lesson:
         if not (self.folder / SOLUTIONS).is_file():
             raise BadInput(f"this installation has no solution of {self.name}: ask your teacher")
         module = self.parsed(SOLUTIONS)
-        told = ast.get_docstring(module)
-        code = self.read(SOLUTIONS).splitlines()[module.body[0].end_lineno if told else 0 :]
-        return Solution(in_paragraphs((told or "").partition("\n\n")[2]), "\n".join(code).strip("\n"))
+        docstring = ast.get_docstring(module)
+        code = self.read(SOLUTIONS).splitlines()[module.body[0].end_lineno if docstring else 0 :]
+        return Solution(in_paragraphs((docstring or "").partition("\n\n")[2]), "\n".join(code).strip("\n"))
 
     @property
     def following(self) -> Lesson | None:

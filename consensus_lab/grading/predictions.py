@@ -78,9 +78,9 @@ class Wording:
         return {story.name: self._worded(story) for story in stories}
 
     def _worded(self, story: Story) -> Story:
-        told, think = self.stories[story.name]
+        summary, think = self.stories[story.name]
         choices = tuple(self.choices[claim] for claim in story.claims)
-        return replace(story, told=told, question=self.question, choices=choices, think=think)
+        return replace(story, told=summary, question=self.question, choices=choices, think=think)
 
 
 class Prediction:

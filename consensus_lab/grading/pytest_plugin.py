@@ -85,7 +85,7 @@ def guarded_load(path: Path, config: pytest.Config) -> ModuleType:
         return (module := load(path))
     finally:
         if guard is not None:
-            guard.loaded(module)
+            guard.after_loading(module)
 
 
 def trace_name(item: pytest.Item) -> str:

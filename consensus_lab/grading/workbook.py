@@ -17,7 +17,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.difference_from_library import told_in
+from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson, lesson_of
@@ -83,7 +83,7 @@ class Workbook:
         failed = {result.exercise for result in report.results if result.status in ("fail", "error")}
         judged = report.exercises.keys() - (unjudged - failed)
         passed = (self.passed - judged) | set(report.passed)
-        differing = [(result.exercise, told_in(result.message)) for result in reversed(report.results)]
+        differing = [(result.exercise, difference_in(result.message)) for result in reversed(report.results)]
         known = {
             name: lines for name, lines in self.progress.facts.get("differences", {}).items() if name not in judged
         }

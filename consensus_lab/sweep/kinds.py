@@ -98,8 +98,8 @@ def _loaded_cast(target: str, words: str, file: str, files: tuple[tuple[str, str
 
 def play_seed(common: Row, seed: Item) -> Tally:
     """Run one seed of the fuzzer."""
-    loaded = loaded_cast(common)
-    campaign = _campaign_of(loaded, menu_of(loaded.cast), STEPS, usual_schedule(loaded.cast))
+    target = loaded_cast(common)
+    campaign = _campaign_of(target, menu_of(target.cast), STEPS, usual_schedule(target.cast))
     before = replace(campaign.statistics)
     failure = campaign.run([seed])
     figures = Counter(
@@ -108,7 +108,7 @@ def play_seed(common: Row, seed: Item) -> Tally:
     )
     if failure is None:
         return Tally(counters=figures + Counter(survived=1))
-    what = loaded.with_own_path(str(failure.error), common)
+    what = target.with_own_path(str(failure.error), common)
     fallen = {"item": f"seed {seed}", "what": what, "steps": len(failure.trail)}
     return Tally(counters=figures + Counter(refuted=1), failures=[fallen])
 
@@ -128,17 +128,17 @@ def play_span(common: Row, seeds: Item) -> Tally:
 
 
 @cache
-def _campaign_of(loaded: LoadedCast, menu: tuple[str, ...], steps: int, schedule: Schedule | None) -> Campaign:
+def _campaign_of(target: LoadedCast, menu: tuple[str, ...], steps: int, schedule: Schedule | None) -> Campaign:
     """A campaign has caches for its cast, so a worker keeps it for the next seed."""
-    return Campaign(loaded.cast, menu, steps=steps, schedule=schedule)
+    return Campaign(target.cast, menu, steps=steps, schedule=schedule)
 
 
 def search_bound(common: Row, bound: Item) -> Tally:
     """Search every schedule within one bound."""
-    loaded = loaded_cast(common)
-    verdict = searched(loaded.cast, common | bound)
+    target = loaded_cast(common)
+    verdict = searched(target.cast, common | bound)
     counters = Counter({verdict.ruling.value: 1, "states": verdict.progress.distinct})
-    what = loaded.with_own_path("; ".join([verdict.finding, *(claim.why for claim in verdict.unjudged)]), common)
+    what = target.with_own_path("; ".join([verdict.finding, *(claim.why for claim in verdict.unjudged)]), common)
     failure = {"item": bound_in_words(bound), "what": what, "states": verdict.progress.distinct}
     return Tally(counters=counters, failures=[failure] if verdict.ruling is not Ruling.PROVED else [])
 

@@ -83,7 +83,7 @@ def in_order(rows: list[Row]) -> list[Row]:
 
 def as_json(sweep: Sweep) -> str:
     """Everything."""
-    told = sweep.tally.as_json() | {"failures": in_order(sweep.tally.failures)}
+    totals = sweep.tally.as_json() | {"failures": in_order(sweep.tally.failures)}
     whole = {
         "format": FORMAT,
         "version": VERSION,
@@ -94,7 +94,7 @@ def as_json(sweep: Sweep) -> str:
         "elapsed": round(sweep.seconds, 3),
         "lost": sweep.lost,
     }
-    return json.dumps(whole | told, indent=1, ensure_ascii=False) + "\n"
+    return json.dumps(whole | totals, indent=1, ensure_ascii=False) + "\n"
 
 
 def as_csv(sweep: Sweep) -> str:

@@ -99,8 +99,8 @@ def _encoding(beginning: bytes) -> str:
 
 def _is_sound(kept: Row) -> bool:
     """Whether a line is a whole result."""
-    is_told = "failure" in kept and (kept["failure"] is None or _fits(kept["failure"], FAILURE))
-    return is_told and isinstance(kept.get("key"), str) and _fits(kept.get("row"), ROW)
+    has_outcome = "failure" in kept and (kept["failure"] is None or _fits(kept["failure"], FAILURE))
+    return has_outcome and isinstance(kept.get("key"), str) and _fits(kept.get("row"), ROW)
 
 
 def _fits(row: object, kinds: dict[str, Any]) -> bool:

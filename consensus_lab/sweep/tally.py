@@ -31,5 +31,5 @@ class Tally:
         return asdict(self) | {"counters": dict(sorted(self.counters.items()))}
 
     @classmethod
-    def of_json(cls, told: Row) -> Tally:
-        return cls(**told | {"counters": Counter(told["counters"])})
+    def of_json(cls, row: Row) -> Tally:
+        return cls(**row | {"counters": Counter(row["counters"])})

@@ -86,12 +86,14 @@ class TestRecoveringLeader:
         script(cast(clients=3, wishes=(), server=exercise.RecoveringLeader), story)
 
     @points(2, rubric="safety")
-    @pytest.mark.parametrize("told", [RED_FIRST, BLUE_FIRST], ids=["the lower vote first", "the higher vote first"])
-    def test_it_proposes_the_command_of_the_highest_vote(self, exercise, told):
+    @pytest.mark.parametrize(
+        "promises_arrive", [RED_FIRST, BLUE_FIRST], ids=["the lower vote first", "the higher vote first"]
+    )
+    def test_it_proposes_the_command_of_the_highest_vote(self, exercise, promises_arrive):
         """P2c in each slot: it proposes the command of the highest reported vote"""
         story = f"""
             {RED_IN_S3_AND_BLUE_CHOSEN}
-            {told}
+            {promises_arrive}
             run until s3.state = LEADING
             run until s3.applied = 1
             expect s3.store = {{x: blue}}

@@ -59,12 +59,12 @@ def tells_each_watcher(trial, rounds):
             watches.add((path, client, mode))
         trial.step("{path} changes", path=changed)
         story.append(("c3", SetData(changed, b"new")))
-        told = table.concerned(changed)
-        trial.returns(told, Iterable)
-        told, waiting = list(told), {client for path, client, _ in watches if path == changed}
+        notified = table.concerned(changed)
+        trial.returns(notified, Iterable)
+        notified, waiting = list(notified), {client for path, client, _ in watches if path == changed}
         for client in sorted(waiting):
-            trial.require(client in told, "{client} is not told of it, and may wait for ever.", client=client)
-        for other in told:
+            trial.require(client in notified, "{client} is not told of it, and may wait for ever.", client=client)
+        for other in notified:
             trial.require(
                 other in sorted(waiting), "it returned {other!r}, which does not watch this node.", other=other
             )
@@ -95,9 +95,9 @@ def tells_a_crowd(trial, count):
     trial.given("when {count} clients watch /a, and it changes", count=count)
     for client in crowd:
         table.add("/a", client, Mode.STANDARD)
-    told = set(table.concerned("/a"))
+    notified = set(table.concerned("/a"))
     for client in crowd:
-        trial.require(client in told, "{client} is not told of it, and may wait for ever.", client=client)
+        trial.require(client in notified, "{client} is not told of it, and may wait for ever.", client=client)
 
 
 class TestWatchTable:
@@ -305,14 +305,14 @@ def tells_the_watchers_above(trial, watches, paths=NESTED):
     before = {path: dict(modes) for path, modes in table.by_path.items()}
     for changed in paths:
         trial.given("for a change of {path}", path=changed)
-        told = table.concerned_from_above(changed)
-        trial.returns(told, Iterable)
-        told, own = list(told), [client for path, client, _ in watches if path == changed]
+        notified = table.concerned_from_above(changed)
+        trial.returns(notified, Iterable)
+        notified, own = list(notified), [client for path, client, _ in watches if path == changed]
         above = [watch for watch in watches if watch[0] != changed and changed.startswith(f"{watch[0].rstrip('/')}/")]
         waiting = [client for _, client, mode in above if mode is Mode.RECURSIVE]
         for client in waiting:
-            trial.require(client in told, "{client} is not told of it, and may wait for ever.", client=client)
-        for other in told:
+            trial.require(client in notified, "{client} is not told of it, and may wait for ever.", client=client)
+        for other in notified:
             trial.require(other in waiting + own, "it returned {other!r}, which does not watch this node.", other=other)
         trial.require(table.by_path == before, "it changed the table. A change below a node uses up no watch on it.")
 

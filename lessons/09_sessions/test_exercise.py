@@ -215,18 +215,20 @@ def forgets_the_session(trial, owned, owners, earlier, ids, zxid):
     created = [(CLIENTS[owner - 1], Create(path, modes[owner], data)) for path, (owner, data) in nodes.items()]
     gone = product((CLIENTS[owner - 1] for owner in earlier), (Create("/gone", modes[1]), Delete("/gone")))
     show_requests(trial, [*gone, *created, ("c1", CloseSession()), ("c2", GetChildren("/app"))], PARENTS)
-    (tree, listener), (right, told) = (tree_with(kind, nodes, ids, earlier) for kind in (trial.kind, DataTree))
+    (tree, listener), (right, right_listener) = (
+        tree_with(kind, nodes, ids, earlier) for kind in (trial.kind, DataTree)
+    )
     tree.close_session(ids[1], mine, zxid)
     for path in mine:
         right.delete(path, zxid)
         trial.require(path not in tree.nodes, "{path} still exists. If it is a lock, nobody gets it again.", path=path)
     for path in right.nodes:
         trial.require(path in tree.nodes, "it deleted {path}, which does not belong to the session.", path=path)
-    for path, _, _ in sorted(told.events):
+    for path, _, _ in sorted(right_listener.events):
         heard = any(event[0] == path for event in listener.events)
         trial.require(heard, "a client that watches {path} gets no event. It would wait for ever.", path=path)
     trial.require(
-        listener.events == told.events and stats(tree) == stats(right),
+        listener.events == right_listener.events and stats(tree) == stats(right),
         "the events or the parents of the nodes do not say that transaction {zxid} deleted them. A client that "
         "reconnects relies on this number to learn what it has missed.",
         zxid=zxid,

@@ -183,11 +183,11 @@ class TestCosts:
         late = [place for place, step in enumerate(trace) if step.world.processes["c1"].number > 10]
         for place in late:
             for effect in trace[place].asked:
-                said = effect.message if isinstance(effect, Send) else getattr(effect, "record", None)
-                if isinstance(effect, Send | Force | Append) and "b'a1'" in render(said):
+                payload = effect.message if isinstance(effect, Send) else getattr(effect, "record", None)
+                if isinstance(effect, Send | Force | Append) and "b'a1'" in render(payload):
                     sentence = tr(
                         "After ten commands {kind} still carries the first one, so it grows with the log.",
-                        kind=type(said).__name__,
+                        kind=type(payload).__name__,
                     )
                     refute_run(twelve, picks_of(trace)[: place + 1], sentence)
 

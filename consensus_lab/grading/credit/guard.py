@@ -43,11 +43,11 @@ class Guard:
         probes.require(probes.TRIPWIRES or not self._is_strict)
         self._library.tested = exercise
 
-    def loaded(self, module: ModuleType | None) -> None:
+    def after_loading(self, module: ModuleType | None) -> None:
         """The submission has been loaded, or has failed to load."""
         if not self._library.is_loaded:
             self._look()
-        self._library.loaded(module)
+        self._library.note_classes(module)
 
     def end_test(self) -> None:
         if self._is_strict:

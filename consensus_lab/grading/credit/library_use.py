@@ -34,13 +34,13 @@ ANSWERS = ((Prediction, Story, "outcome"), (Prediction, Story, "play"), (Adversa
 
 
 class LibraryUse:
-    """Calls `tell` once with the name of each exercise that the library answers. Make it before the file is loaded."""
+    """Calls `report` once with each exercise that the library answers. Make it before the file is loaded."""
 
-    def __init__(self, orders: Orders, callers: Callers, tell: Callable[[str], None]) -> None:
+    def __init__(self, orders: Orders, callers: Callers, report: Callable[[str], None]) -> None:
         self.tested = ""  # the exercise whose test is running
         self._classes: dict[str, type] | None = None  # the student's, once the file is loaded
-        self._callers, self._tell = callers, tell
-        self._told: set[str] = set()
+        self._callers, self._report = callers, report
+        self._reported: set[str] = set()
         if probes.TRIPWIRES:  # else only `grading.borrowed` looks for the library's rules, in the text
             self._wire(orders)
 
@@ -66,7 +66,7 @@ class LibraryUse:
     def is_loaded(self) -> bool:
         return self._classes is not None
 
-    def loaded(self, module: ModuleType | None) -> None:
+    def note_classes(self, module: ModuleType | None) -> None:
         named = vars(module) if module else {}
         self._classes = {name: kind for name, kind in named.items() if isinstance(kind, type)}
 
@@ -96,9 +96,9 @@ class LibraryUse:
                 self._note(exercise)
 
     def _note(self, exercise: str) -> None:
-        if exercise not in self._told:
-            self._told.add(exercise)
-            self._tell(exercise)
+        if exercise not in self._reported:
+            self._reported.add(exercise)
+            self._report(exercise)
 
 
 def _rules_of(places: list[str]) -> set[FunctionType]:

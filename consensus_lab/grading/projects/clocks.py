@@ -30,10 +30,10 @@ READS_DICE = (
 
 
 class Clocks:
-    """Calls `tell` with a sentence whenever such a line runs."""
+    """Calls `report` with a sentence whenever such a line runs."""
 
-    def __init__(self, tell: Callable[[str], None]) -> None:
-        self._tell = tell
+    def __init__(self, report: Callable[[str], None]) -> None:
+        self._report = report
         self._lines: dict[str, dict[int, Finding]] = {}  # by file and line
         self._before: Any = None
 
@@ -57,7 +57,7 @@ class Clocks:
         if found is not None:
             what = found.what.partition(": ")[2] or "ctx.now"
             facts = {"rule": frame.f_code.co_qualname, "what": what, "place": place(found.file, found.line)}
-            self._tell(tr(READS_A_CLOCK, **facts) if found.remedy == CLOCK else tr(READS_DICE, **facts))
+            self._report(tr(READS_A_CLOCK, **facts) if found.remedy == CLOCK else tr(READS_DICE, **facts))
         return self._ran
 
 

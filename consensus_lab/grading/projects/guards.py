@@ -75,9 +75,9 @@ class Guards:
         self._is_busy = False  # with a rule: a process inside it is part of that rule
         self._is_pending = False  # a guard was broken in the rule that is running
 
-    def watch(self, loaded: ModuleType) -> None:
+    def watch(self, submission: ModuleType) -> None:
         """Guard a file of the student's, and the modules that were imported from its folder."""
-        modules = [each for each in _modules_beside(loaded) if each not in self._modules] if self.on else []
+        modules = [each for each in _modules_beside(submission) if each not in self._modules] if self.on else []
         self._modules += modules
         kinds = (kind for module in modules for kind in vars(module).values() if isinstance(kind, type))
         own = [kind for kind in dict.fromkeys(kinds) if any(kind.__module__ == each.__name__ for each in modules)]
@@ -220,14 +220,14 @@ def _state(process: Process) -> Any:
         return None
 
 
-def _modules_beside(loaded: ModuleType) -> list[ModuleType]:
-    folder = os.path.dirname(os.path.abspath(str(loaded.__file__)))
+def _modules_beside(submission: ModuleType) -> list[ModuleType]:
+    folder = os.path.dirname(os.path.abspath(str(submission.__file__)))
     files = (
         (module, vars(module).get("__file__")) for module in list(sys.modules.values()) if type(module) is ModuleType
     )
     near = ((module, os.path.split(os.path.abspath(file))) for module, file in files if isinstance(file, str))
     own = (module for module, (home, name) in near if home == folder and not name.startswith(NOT_THE_STUDENTS))
-    return list(dict.fromkeys([loaded, *own]))
+    return list(dict.fromkeys([submission, *own]))
 
 
 GUARDS: ContextVar[Guards] = ContextVar("guards", default=Guards(on=False))  # noqa: B039 - it watches nothing

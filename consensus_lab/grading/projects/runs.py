@@ -150,14 +150,14 @@ def refute(campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, s
     with guards.resting():
         others = more_failures(campaign, failure, seeds) if shrinks else ()
         finding = investigate(cast, failure, shrinks=shrinks, others=others)
-        raise Refuted(_told(finding)) from None
+        raise Refuted(_message_of(finding)) from None
 
 
 def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refuted] = Refuted) -> NoReturn:
     """Raise with this sentence, and the run as it was."""
     __tracebackhide__ = True
     with GUARDS.get().resting():
-        raise kind(_told(told_run(cast, trail, sentence))) from None
+        raise kind(_message_of(told_run(cast, trail, sentence))) from None
 
 
 def _refute_unwritten(failure: RuleFailed) -> None:
@@ -195,7 +195,7 @@ def _refute_flood(cast: Cast, trail: Sequence[Pick]) -> None:
     refute_run(cast, trail[: began + FLOOD_KEPT], tr(FLOODS, **facts, **maker._asdict()))
 
 
-def _told(finding: Finding) -> str:
+def _message_of(finding: Finding) -> str:
     """The cause in one line; then the counterexample, what the rules printed in it, and the command that opens it."""
     cause = " ".join((finding.heading or finding.claim).split())
     finding = replace(finding, heading=" ", story=replace(finding.story, ending=cause))

@@ -86,7 +86,7 @@ class Turn:
             last = short(self.decided[-1])
             decided = [tr("decided {count} values, the last of them {value}", count=len(decided), value=last)]
         deeds = [
-            *(tr("sent {message} to {nodes}", message=said, nodes=", ".join(to)) for said, to in receivers.items()),
+            *(tr("sent {message} to {nodes}", message=text, nodes=", ".join(to)) for text, to in receivers.items()),
             *decided,
             *(tr("wrote {record}", record=short(record)) for record in self.written),
         ]

@@ -14,7 +14,7 @@ from typing import Any
 
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.trial import Trial
-from consensus_lab.grading.promises.zookeeper_parts import Line, show_requests
+from consensus_lab.grading.promises.zookeeper_parts import ScriptLine, show_requests
 from consensus_lab.kernel.notation import render
 from consensus_lab.zookeeper.client import ZnodeStat
 from consensus_lab.zookeeper.core.acl_cache import READ_ACL_UNSAFE
@@ -142,7 +142,7 @@ Versions = dict[str, int]
 
 def is_all_or_nothing(trial: Trial, sent: Iterable[Sequence[Any]]) -> None:
     """A client sends these transactions to the real server. `versions` has the nodes that must exist."""
-    live, versions, story = LiveServer(("c1",), (), exact=False, part=trial.kind), Versions(), list[Line]()
+    live, versions, story = LiveServer(("c1",), (), exact=False, part=trial.kind), Versions(), list[ScriptLine]()
     processor = next(part for part in server_parts(live.server) if type(part) is trial.kind)
     rule, returned = processor.all_or_nothing, list[Any]()
 

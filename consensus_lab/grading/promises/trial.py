@@ -109,7 +109,7 @@ class Trial:
         return failure
 
     def _when(self) -> str:
-        case, steps = _said(self._case), [_said(step) for step in self._steps]
+        case, steps = _formatted(self._case), [_formatted(step) for step in self._steps]
         if len(steps) > MOST_IN_A_SENTENCE:
             when = tr("at step {step}, when {last}", step=len(steps), last=steps[-1])
         else:
@@ -120,7 +120,7 @@ class Trial:
 
     def _listed(self) -> Iterator[str]:
         if len(self._steps) > MOST_IN_A_SENTENCE:
-            yield from (f"{number:>4}  {_said(step)}" for number, step in enumerate(self._steps, 1))
+            yield from (f"{number:>4}  {_formatted(step)}" for number, step in enumerate(self._steps, 1))
 
     def _printed(self) -> Iterator[str]:
         if self.printed:
@@ -170,5 +170,5 @@ def _counted(steps: list[str]) -> Iterator[str]:
         yield from [tr("{step}, {count} times", step=step, count=count)] if count > 2 else [step] * count
 
 
-def _said(sentence: Sentence) -> str:
+def _formatted(sentence: Sentence) -> str:
     return tr(sentence[0], **sentence[1]) if sentence[0] else ""

@@ -20,7 +20,7 @@ CLIENTS = ("c1", "c2", "c3")
 LONGEST_STORY = 60
 """A case with more lines is not played for the screen."""
 
-Line = str | tuple[str, Any]
+ScriptLine = str | tuple[str, Any]
 """A line of a script, or a client with its request."""
 
 
@@ -29,7 +29,7 @@ def server_part(kind: type) -> Any:
     return next(part for part in server_parts(LiveServer((), (), exact=True, part=kind).server) if type(part) is kind)
 
 
-def show_requests(trial: Trial, lines: Iterable[Line], nodes: tuple[str, ...] = ()) -> None:
+def show_requests(trial: Trial, lines: Iterable[ScriptLine], nodes: tuple[str, ...] = ()) -> None:
     """Let a failure open a run in which clients send these requests, one after another.
 
     The lines are read only then, so a promise may append to them as it goes, or give a generator without end.
@@ -44,7 +44,7 @@ def show_requests(trial: Trial, lines: Iterable[Line], nodes: tuple[str, ...] = 
     trial.show(story)
 
 
-def _beats(line: Line) -> str:
+def _beats(line: ScriptLine) -> str:
     return line if isinstance(line, str) else f"submit {line[0]} {render(line[1])}\nrun for 0.1 s"
 
 
