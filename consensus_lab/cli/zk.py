@@ -270,9 +270,9 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     merged = merge(read_recordings(recordings))
     header = header_for(merged.cast, "a recorded ensemble", "recording")
     write(trace, merged.trace.text(header, merged.captions))
-    told = f"{merged.events - merged.left_out:,} of {merged.events:,} recorded events"
+    share = f"{merged.events - merged.left_out:,} of {merged.events:,} recorded events"
     opening = f"consensus-lab play {shell_word(trace)}"
-    click.echo(f"{trace}: {len(merged.trace):,} steps, with {told}; open it with: {opening}")
+    click.echo(f"{trace}: {len(merged.trace):,} steps, with {share}; open it with: {opening}")
 
 
 @command.command(
@@ -331,14 +331,13 @@ def ensemble(
     from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
-    from consensus_lab.zookeeper.serve.faults.ensemble import FaultyEnsemble
-    from consensus_lab.zookeeper.serve.local_ensemble import play
+    from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, play
 
     if no_record and trace is not None:
         raise BadInput("--trace is made of what the servers record: leave out --no-record or --trace")
-    server_of(map(load_class, peers))  # a class that cannot be used is told here, and not by every server
+    server_of(map(load_class, peers))  # a class that cannot be used is reported here, and not by every server
     options = [part for peer in peers for part in ("--peer", absolute(peer))]
-    kind = FaultyEnsemble
+    kind = LocalEnsemble
     if log is not None:
         given = {"--peer": peers, "--observers": observers, "--trace": trace, "--size 1": size == 1}
         kind, options = _on_log(log, [option for option, value in given.items() if value]), [absolute(log)]

@@ -10,7 +10,8 @@ from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.net.errors import FrameError, NetError
 from consensus_lab.net.framing import Frames, framed
 from consensus_lab.net.hello import LONGEST, Hello
-from consensus_lab.net.tcp_bus import HOST, TcpNetwork
+from consensus_lab.net.ports import HOST
+from consensus_lab.net.tcp_bus import TcpNetwork
 
 
 class Caller:

@@ -23,8 +23,8 @@ from consensus_lab.net.events import Connected, Lost, Refused, Report, silent
 from consensus_lab.net.framing import LONGEST, fitting
 from consensus_lab.net.hello import Hello
 from consensus_lab.net.link import MOST_WAITING, Link
+from consensus_lab.net.ports import HOST
 
-HOST = "127.0.0.1"
 FIRST_RETRY, LAST_RETRY = 0.02, 0.5  # seconds between two attempts to connect; doubled each time, with some randomness
 OWN = frozenset({Start, Recovered, Disconnected})  # messages that only a node's own host may send
 LEAVE_WITHIN = 2.0  # seconds for the last messages when a node stops
@@ -48,10 +48,7 @@ class TcpNetwork:
 
 
 class TcpBus:
-    """The bus of one node (a `kernel.bus.Bus`). Messages leave at the next `flush`.
-
-    `share_port`: listen on a port that `net.ports` has reserved.
-    """
+    """The bus of one node (a `kernel.bus.Bus`). Messages leave at the next `flush`."""
 
     def __init__(
         self,
@@ -59,7 +56,6 @@ class TcpBus:
         network: TcpNetwork,
         *,
         report: Report = silent,
-        share_port: bool = False,
         longest: int = LONGEST,
         most_waiting: int = MOST_WAITING,
     ) -> None:
@@ -68,7 +64,6 @@ class TcpBus:
         self.codec = network.codec
         self.longest = longest
         self._report = report
-        self._share_port = share_port
         self._life = os.urandom(8).hex()
         peers = {peer: network.links for peer in sorted(network.ports) if peer != me} | {CLIENT: Links.BAG}
         self.links = {peer: Link(peer, kind, most_waiting) for peer, kind in peers.items()}
@@ -87,8 +82,7 @@ class TcpBus:
         loop = asyncio.get_running_loop()
         port = self.network.ports[self.me]
         try:
-            share = self._share_port or None
-            self._server = await loop.create_server(lambda: Connection(self), HOST, port, reuse_port=share)
+            self._server = await loop.create_server(lambda: Connection(self), HOST, port)
         except OSError as error:
             raise ListenError(f"{self.me} cannot listen on {HOST}:{port}: {error.strerror}") from error
         self._callers = [loop.create_task(self._call(peer)) for peer in self.network.ports if peer < self.me]

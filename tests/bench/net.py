@@ -91,7 +91,7 @@ async def replicate(folder: Path, ports: Ports) -> tuple[float, list[Journal]]:
     network = Network("bench", Links.FIFO, Codec(vocabulary(sys.modules[__name__])), ports.numbers)
     processes: dict[Address, Process] = {"leader": Leader(done), **{peer: Follower("leader") for peer in FOLLOWERS}}
     journals = {address: Journal(folder / address, network.codec) for address in processes}
-    hosts = {a: Host(a, p, TcpBus(a, network, share_port=True), journals[a]) for a, p in processes.items()}
+    hosts = {a: Host(a, p, TcpBus(a, network), journals[a]) for a, p in processes.items()}
     tasks = [asyncio.create_task(host.run()) for host in hosts.values()]
     began = time.perf_counter()
     hosts["leader"].deliver("client", Go())

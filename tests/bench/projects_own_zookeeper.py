@@ -15,9 +15,9 @@ import time
 from pathlib import Path
 
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.servers.on_log.checks import outcome_of
+from consensus_lab.grading.servers.on_log.checks import PROGRAM
 from consensus_lab.grading.servers.on_log.faults import Faults
-from consensus_lab.grading.servers.real_ensemble import on_free_ports
+from consensus_lab.grading.servers.trial_process import outcome_of
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from tests.bench.ensemble_load import processor_time
 
@@ -39,16 +39,16 @@ def main() -> None:
             print("writes a second: needs gcc")
     files = [str(find_lesson(lesson).folder / "solution.py") for lesson in ("23_own_zookeeper", "12_locks")]
     began = time.monotonic()
-    wrong = outcome_of([logs["ZAB"], *files]).wrong
+    wrong = outcome_of(PROGRAM, [logs["ZAB"], *files]).wrong
     print(f"the live test on ZAB: {time.monotonic() - began:.0f} s, {wrong or 'passed'}")
 
 
 def measure(title: str, log: str, zkload: Path) -> None:
     """Start three servers on a log, and load them."""
-    ensemble = on_free_ports(lambda port: LogEnsemble(zkload.with_name(title), 3, 0, port, [log], print))
+    ensemble = LogEnsemble(zkload.with_name(title), 3, options=[log])
+    ensemble.prepare()
     try:
-        for server in ensemble.members:
-            server.start()
+        ensemble.start()
         asyncio.run(Faults(ensemble).serving())
         pids = [server.process.pid for server in ensemble.members if server.process]
         for kind in ("set", "create"):
@@ -60,8 +60,7 @@ def measure(title: str, log: str, zkload: Path) -> None:
                 f"{title:<12}{kind:<7}{told['ops_per_s']:>8,.0f} writes/s {each:>5.0f} µs of all three servers for each"
             )
     finally:
-        for server in ensemble.members:
-            server.kill()
+        ensemble.kill()
 
 
 if __name__ == "__main__":

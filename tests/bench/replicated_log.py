@@ -29,8 +29,8 @@ from consensus_lab.net.hello import Hello
 from consensus_lab.net.host import Host
 from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
-from consensus_lab.net.ports import Ports
-from consensus_lab.net.tcp_bus import HOST, Network, TcpBus
+from consensus_lab.net.ports import HOST, Ports
+from consensus_lab.net.tcp_bus import Network, TcpBus
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Put, Reply, Request
 from consensus_lab.protocols.zab import application
@@ -84,7 +84,7 @@ def serve(protocol: str, me: Address, ports: str, data: str) -> None:
 
 async def _serve(players: Cast, me: Address, network: Network, data: Path) -> None:
     journal = Journal(data / me, network.codec)
-    host = Host(me, players.fresh(me), TcpBus(me, network, share_port=True), journal)
+    host = Host(me, players.fresh(me), TcpBus(me, network), journal)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, host.stop)
     await host.run()
 

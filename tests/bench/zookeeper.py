@@ -28,6 +28,7 @@ from pathlib import Path
 from statistics import median
 from textwrap import fill
 
+from consensus_lab.zookeeper.serve.layout import write_zoo_cfg
 from tests.zookeeper.serve.apache import JAR, reserved_port
 from tests.zookeeper.serve.wire import four_letters
 
@@ -163,9 +164,7 @@ def running(
     """A server over a folder, or an empty one: its port, its process, and how long it took to serve."""
     with reserved_port() as port, tempfile.TemporaryDirectory(prefix="zookeeper-bench-") as empty:
         folder = folder or Path(empty)
-        config = folder / "zoo.cfg"
-        given = [f"dataDir={folder}/data", f"clientPort={port}", "clientPortAddress=127.0.0.1", "maxClientCnxns=0"]
-        config.write_text("\n".join([*given, "tickTime=2000", "admin.enableServer=false", *lines]) + "\n")
+        config = write_zoo_cfg(folder, port, ["maxClientCnxns=0", "tickTime=2000", *lines])
         began = time.monotonic()
         with (folder / "log").open("wb") as log:
             process = subprocess.Popen([*command(), str(config)], stdout=log, stderr=log)

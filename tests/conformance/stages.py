@@ -192,7 +192,7 @@ class OnTcp(Stage):
     async def _start(self, *addresses: str) -> None:
         for address in addresses:
             disk = HeldJournal(self.folder / address, self.codec)
-            bus = TcpBus(address, self.network, report=self._report, share_port=True)
+            bus = TcpBus(address, self.network, report=self._report)
             host = Host(address, self.cast.fresh(address), bus, disk, self._report)
             self.disks[address], self.hosts[address] = disk, host
             self.tasks[address] = asyncio.create_task(host.run())

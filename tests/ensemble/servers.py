@@ -12,14 +12,15 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from consensus_lab.zookeeper.serve.layout import create_home, member_line, write_zoo_cfg
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from tests.patience import PATIENCE
+from tests.ports import free_ports
 from tests.zookeeper.serve.apache import JARS
 from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE = "o", "a"
-ROLES = "participant", "observer"
-LINES = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*"
+LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
 PAUSE = 12.0  # seconds: longer than the others wait
@@ -42,19 +43,14 @@ class Ensemble:
     running: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        ports = free_ports(3 * len(self.kinds), ())
-        self.clients = dict(enumerate(ports[: len(self.kinds)], 1))
-        others = iter(ports[len(self.kinds) :])
-        members = "\n".join(
-            f"server.{sid}={self.host.format(sid=sid)}:{next(others)}:{next(others)}:{ROLES[kind.isupper()]}"
+        self.clients = dict(enumerate(free_ports(len(self.kinds)), 1))
+        members = [
+            member_line(sid, *free_ports(2), observes=kind.isupper(), host=self.host.format(sid=sid))
             for sid, kind in enumerate(self.kinds, 1)
-        )
+        ]
         for sid, port in self.clients.items():
-            data = self.folder / str(sid) / "data"
-            data.mkdir(parents=True)
-            (data / "myid").write_text(f"{sid}\n")
-            own = f"dataDir={data}\nclientPort={port}\nclientPortAddress={self.client_host.format(sid=sid)}"
-            (self.folder / str(sid) / "zoo.cfg").write_text(f"{LINES}\n{own}\n{members}\n{self.more}\n")
+            create_home(self.folder / str(sid), sid)
+            write_zoo_cfg(self.folder / str(sid), port, [*LINES, *members, self.more], self.client_host.format(sid=sid))
             self.start(sid)
 
     @property

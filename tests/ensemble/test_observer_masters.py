@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
+from tests.ports import free_ports
 from tests.zookeeper.serve.wire import OPEN, Wire, four_letters
 
 pytestmark = pytest.mark.long
@@ -37,7 +37,7 @@ def outlive(port: int, timeout: int) -> None:
 @pytest.mark.parametrize("kinds", ["oooO", "oooA", "aaoO"])
 def test_an_observer_follows_a_follower(tmp_path: Path, kinds: str) -> None:
     need(kinds)
-    (port,) = free_ports(1, ())
+    (port,) = free_ports(1)
     with ensemble(tmp_path, kinds, f"observerMasterPort={port}", host="127.0.0.{sid}") as servers:
         leader = next(sid for sid in servers.clients if servers.mode(sid) == "leader")
         followers = [sid for sid in servers.clients if sid not in (leader, OBSERVER)]

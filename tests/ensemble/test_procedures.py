@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from consensus_lab.zookeeper.serve.layout import create_home
 from tests.course.printed_examples import says
 from tests.ensemble.clients import client, need
 from tests.ensemble.rounds import tree_of
 from tests.ensemble.servers import APACHE, LINES, OURS, Ensemble, ensemble
 from tests.patience import PATIENCE, until
+from tests.ports import free_ports
 
 pytestmark = pytest.mark.long
 
@@ -75,10 +76,10 @@ def test_a_member_whose_epoch_is_ahead_waits_and_joins_when_the_leader_restarts(
 
 def start(servers: Ensemble, sid: int, *lines: str) -> None:
     """Start a server with these lines in its zoo.cfg, on the data that it has."""
-    data = servers.folder / str(sid) / "data"
-    data.mkdir(parents=True, exist_ok=True)
-    (data / "myid").write_text(f"{sid}\n")
-    (data.parent / "zoo.cfg").write_text("\n".join((LINES, f"dataDir={data}", *lines, "")))
+    home = servers.folder / str(sid)
+    create_home(home, sid)
+    own = (f"dataDir={home / 'data'}", "admin.enableServer=false")  # the page names the client port in other ways
+    (home / "zoo.cfg").write_text("\n".join((*LINES, *own, *lines, "")))
     servers.start(sid)
 
 
@@ -94,7 +95,7 @@ def test_one_server_grows_to_three_and_can_then_be_lost(tmp_path: Path) -> None:
     dynamic = ("standaloneEnabled=false", "reconfigEnabled=true", SUPER_USER)
     assert says("ensemble", *dynamic)
     with ensemble(tmp_path, "", settled=False) as servers:
-        ports, lines = iter(free_ports(9, ())), []
+        ports, lines = iter(free_ports(9)), []
         servers.kinds, servers.clients[1] = 3 * OURS, next(ports)
         start(servers, 1, f"clientPort={servers.clients[1]}", "clientPortAddress=127.0.0.1")
         until(lambda: servers.mode(1) == "standalone")

@@ -15,11 +15,11 @@ from consensus_lab.zookeeper.client import KeeperState as State
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.client.errors import NotReadOnlyCallError as CannotWrite
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.interop.server import server_process
 from tests.patience import PATIENCE, until
+from tests.ports import free_ports
 from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import serving
 from tests.zookeeper.serve.wire import four_letters
@@ -116,7 +116,7 @@ def test_our_client_moves_to_a_server_that_can_write(tmp_path: Path) -> None:
 
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "myid").write_text("1")
-    ports = iter(free_ports(6, ()))
+    ports = iter(free_ports(6))
     members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in (1, 2, 3)]
     lines = ("tickTime=500", "initLimit=5", "syncLimit=5", "readonlymode.enabled=true", *members)
     with reserved_port() as writer, server_process(tmp_path, *lines) as reader:

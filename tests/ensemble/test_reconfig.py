@@ -11,10 +11,10 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.retry import KazooRetry
 
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
+from tests.ports import free_ports
 
 pytestmark = pytest.mark.long
 
@@ -47,7 +47,7 @@ def test_a_server_moves_to_other_ports(tmp_path: Path) -> None:
     """The leader does so, too: it names its successor, and follows it."""
     with ensemble(tmp_path, "ooo", SETTINGS) as servers:
         leader = next(sid for sid, mode in servers.settle().items() if mode == "leader")
-        quorum, election, port = free_ports(3, ())
+        quorum, election, port = free_ports(3)
         with client(servers.clients[leader % 3 + 1], connection_retry=KazooRetry(-1, max_delay=0.5)) as zk:
             zk.retry = KazooRetry(-1, delay=0.1, max_delay=0.5)
             zk.reconfig(f"server.{leader}=127.0.0.1:{quorum}:{election};127.0.0.1:{port}", None, None)

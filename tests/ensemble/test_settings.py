@@ -9,10 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from consensus_lab.zookeeper.serve.layout import create_home, member_line, write_zoo_cfg
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import LINES, ensemble
 from tests.patience import PATIENCE, until
+from tests.ports import free_ports
 from tests.zookeeper.serve.wire import four_letters
 
 pytestmark = pytest.mark.long
@@ -38,7 +39,7 @@ def test_a_leader_may_leave_its_clients_to_the_others(tmp_path: Path, kinds: str
 
 def test_a_server_may_have_several_addresses(tmp_path: Path) -> None:
     need(LED_BY_OURS)
-    quorum, election = free_ports(2, ())
+    quorum, election = free_ports(2)
     places = f"127.0.2.{{sid}}:{quorum}:{election}|127.0.1.{{sid}}"
     with ensemble(tmp_path, LED_BY_OURS, "", "-Dzookeeper.multiAddress.enabled=true", host=places) as servers:
         with client(servers.clients[1]) as writer:
@@ -49,13 +50,10 @@ def test_a_server_may_have_several_addresses(tmp_path: Path) -> None:
 
 def alone(folder: Path, *lines: str) -> tuple[Path, int, int, int]:
     """The configuration of an ensemble of one, and its ports for clients, followers and votes."""
-    port, quorum, election = free_ports(3, ())
-    (folder / "data").mkdir()
-    (folder / "data" / "myid").write_text("1")
-    own = f"dataDir={folder / 'data'}\nclientPort={port}\nclientPortAddress=127.0.0.1\nstandaloneEnabled=false"
-    told = "\n".join([LINES, own, f"server.1=127.0.0.1:{quorum}:{election}", *lines])
-    (folder / "zoo.cfg").write_text(f"{told}\n")
-    return folder / "zoo.cfg", port, quorum, election
+    port, quorum, election = free_ports(3)
+    create_home(folder, 1)
+    lines = (*LINES, "standaloneEnabled=false", member_line(1, quorum, election), *lines)
+    return write_zoo_cfg(folder, port, lines), port, quorum, election
 
 
 def serve(config: Path) -> subprocess.Popen[bytes]:

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from consensus_lab.zookeeper.serve.layout import write_zoo_cfg
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.apache import reserved_port, wait_until_it_serves
 
@@ -24,10 +25,7 @@ class ServerProcess:
 
     def __post_init__(self) -> None:
         self.log = self.folder / "server.log"
-        self.config = self.folder / "zoo.cfg"
-        given = [f"dataDir={self.folder / 'data'}", f"clientPort={self.port}", "clientPortAddress=127.0.0.1"]
-        given += ["admin.enableServer=false", "4lw.commands.whitelist=*", *self.lines]
-        self.config.write_text("\n".join(given) + "\n")
+        self.config = write_zoo_cfg(self.folder, self.port, self.lines)
         self.start()
 
     def start(self) -> None:

@@ -49,7 +49,7 @@ class Followed:
         self.events: list[Event] = []
         self.changed = asyncio.Event()
         network = TcpNetwork("probes", Links.FIFO, CODEC, ports.numbers)
-        self.host = Host(me, process, TcpBus(me, network, share_port=True), journal, self.hear)
+        self.host = Host(me, process, TcpBus(me, network), journal, self.hear)
         self.task = asyncio.create_task(self.host.run())
 
     def hear(self, event: Event) -> None:
@@ -230,7 +230,6 @@ def test_a_node_whose_port_is_taken_closes_its_journal(ports: Ports, path: Path,
         first = Followed(Probe(), ports, Journal(tmp_path / "other", CODEC))
         await first.until(lambda: bool(first.events))
         second = Followed(Probe(), ports, Journal(path, CODEC))
-        second.host.bus._share_port = False
         with pytest.raises(ListenError, match="a cannot listen on"):
             await second.task
         first.host.stop()

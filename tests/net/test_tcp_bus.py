@@ -18,8 +18,8 @@ from consensus_lab.net.errors import FrameError, ListenError
 from consensus_lab.net.events import Connected, Event, Lost, Refused
 from consensus_lab.net.framing import LENGTH, framed
 from consensus_lab.net.hello import Hello
-from consensus_lab.net.ports import Ports
-from consensus_lab.net.tcp_bus import HOST, TcpBus, TcpNetwork
+from consensus_lab.net.ports import HOST, Ports
+from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from tests.net import words
 from tests.net.words import Box, Empty, Yes
 from tests.patience import PATIENCE
@@ -36,7 +36,7 @@ class Node:
         self.events: list[Event] = []
         self.changed = asyncio.Event()
         self.busy = False  # too busy to hear of a loss
-        self.bus = TcpBus(me, network, report=self.report, share_port=True, **limits)
+        self.bus = TcpBus(me, network, report=self.report, **limits)
 
     def report(self, event: Event) -> None:
         self.events.append(event)
@@ -170,10 +170,7 @@ def test_both_ends_report_different_versions_of_a_protocol(ports: Ports):
 def test_a_port_that_is_taken_is_named(ports: Ports):
     async def story() -> None:
         a = Node("a", network(ports))
-        with socket.socket() as taken:
-            taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-            taken.bind((HOST, ports.numbers["a"]))
-            taken.listen()
+        with socket.create_server((HOST, ports.numbers["a"])):
             alone = TcpBus("a", network(ports))
             with pytest.raises(ListenError, match=f"a cannot listen on {HOST}:{ports.numbers['a']}"):
                 await alone.open(a)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import signal
 import socket
 import time
 from collections.abc import Callable, Sequence
@@ -22,9 +21,10 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.grading.servers.ensemble_clients import JOBS, PATIENCE, Work, session
+from consensus_lab.grading.servers.trial_process import PortTaken
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.serve.free_ports import HOST
-from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
+from consensus_lab.net.ports import HOST
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 LOOK_EVERY = 0.1  # seconds
 LONELY = "/lonely"
@@ -35,7 +35,7 @@ class Failed(Exception):
 
 
 class Faults:
-    """Strikes these servers while clients `work`. Every method raises Failed."""
+    """Strikes these servers while clients `work`. Every method raises Failed or PortTaken."""
 
     def __init__(self, servers: Sequence[ServerProcess], work: Work) -> None:
         self.servers, self.work = servers, work
@@ -88,7 +88,7 @@ class Faults:
         with session(f"{HOST}:{leader.port}", in_order=False) as (client, _):
             before = len(_recorded(leader))
             for follower in followers:
-                follower.pause()
+                follower.freeze()
             write = client.create_async(LONELY)
             self.wait(lambda: write.ready() or _has_logged(leader, before), tr("the leader did not log a write"))
             for follower in followers:
@@ -96,18 +96,18 @@ class Faults:
             with suppress(KazooException, KazooTimeoutError):
                 write.get(timeout=PATIENCE)
         if write.successful():
-            told = tr(
+            message = tr(
                 "server {sid} acknowledged a write while all other servers were frozen or down. The write was on one "
                 "disk only, so the others could elect a leader without it. Does may_commit wait for a quorum?",
                 sid=leader.sid,
             )
-            raise Failed(told)
+            raise Failed(message)
 
     # -- waiting -------------------------------------------------------------------------------------------------------
 
     def await_leader(self, since: str, meanwhile: Callable[[], None] = lambda: None) -> ServerProcess:
         """Wait until one of the running servers leads and the others follow. Returns the leader."""
-        running = [server for server in self.servers if server.process and server.process.poll() != -signal.SIGKILL]
+        running = [server for server in self.servers if not server.killed]
         roles: list[str] = []
 
         def all_serve() -> bool:
@@ -122,20 +122,26 @@ class Faults:
         """Wait until every job is done twice more."""
         before = self.work.done.copy()
         for job in JOBS:
-            told = tr("no client finished its job '{job}' {since}", job=job, since=since)
-            self.wait(partial(self.work.has_done, job, before[job] + 2), told)
+            message = tr("no client finished its job '{job}' {since}", job=job, since=since)
+            self.wait(partial(self.work.has_done, job, before[job] + 2), message)
 
     def wait(self, condition: Callable[[], bool], otherwise: str) -> None:
         """Wait for a condition. It fails if a server stops by itself, or if it takes too long."""
         end = time.monotonic() + PATIENCE
         while not condition():
             for server in self.servers:
-                if server.process is not None and server.process.poll() not in (None, -signal.SIGKILL):
-                    last = ["", *server.log.read_text(errors="replace").splitlines()][-1]
-                    raise Failed(tr("server {sid} has stopped: {reason}", sid=server.sid, reason=last))
+                if server.has_failed:
+                    raise Failed(tr("server {sid} has stopped: {reason}", sid=server.sid, reason=last_line_of(server)))
             if time.monotonic() > end:
                 raise Failed(otherwise)
             time.sleep(LOOK_EVERY)
+
+
+def last_line_of(server: ServerProcess) -> str:
+    """Why a server has stopped by itself. Raises PortTaken if the student is not to blame."""
+    if "cannot listen on" in (line := server.last_line()):
+        raise PortTaken(line)
+    return line
 
 
 def _recorded(server: ServerProcess) -> list[list[Any]]:
@@ -152,9 +158,9 @@ def _are_level(servers: Sequence[ServerProcess]) -> bool:
     zxids = set()
     for server in servers:
         try:
-            with socket.create_connection((HOST, server.port), PATIENCE) as asking, asking.makefile() as told:
+            with socket.create_connection((HOST, server.port), PATIENCE) as asking, asking.makefile() as reply:
                 asking.sendall(b"srvr")
-                zxids.add(next((line for line in told if line.startswith("Zxid:")), ""))
+                zxids.add(next((line for line in reply if line.startswith("Zxid:")), ""))
         except OSError:
             return False
     return len(zxids) == 1 and "" not in zxids
@@ -162,12 +168,12 @@ def _are_level(servers: Sequence[ServerProcess]) -> bool:
 
 def _must_not_lead(lagging: ServerProcess, before: int) -> None:
     if ["state", "leading"] in _recorded(lagging)[before:]:
-        told = tr(
+        message = tr(
             "server {sid} was down while writes were acknowledged, came back when the leader was killed, and won the "
             "election without these writes. Does succeeds compare the logs before the numbers?",
             sid=lagging.sid,
         )
-        raise Failed(told)
+        raise Failed(message)
 
 
 def _has_logged(leader: ServerProcess, before: int) -> bool:

@@ -6,7 +6,7 @@ import os
 import shutil
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 DEBIAN = Path("/usr/share/java/zookeeper.jar")
 """Where Debian's and Ubuntu's package `zookeeper` puts it."""
@@ -26,7 +26,8 @@ def classes() -> str:
 class ApacheProcess(ServerProcess):
     """One of Apache's servers."""
 
-    @property
-    def command(self) -> list[str]:
+    takes_orders = False
+
+    def program(self, config: str) -> list[str]:
         main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        return ["java", *QUICK, "-cp", classes(), main, str(self.folder / "zoo.cfg")]
+        return ["java", *QUICK, "-cp", classes(), main, config]

@@ -96,7 +96,7 @@ async def play(cast: Cast, me: str, network: TcpNetwork, data: Path, open_journa
             output.flush()
 
     journal = open_journal(data / f"{me}.journal", network.codec)
-    bus = TcpBus(me, network, report=report, share_port=True)
+    bus = TcpBus(me, network, report=report)
     host = Host(me, cast.fresh(me), bus, journal, report)
     loop = asyncio.get_running_loop()
     for wish in (signal.SIGTERM, signal.SIGINT):

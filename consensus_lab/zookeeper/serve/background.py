@@ -1,4 +1,7 @@
-"""Runs servers in this process, each on its own event loop and thread. Recipes, tests and the site use it."""
+"""Runs servers in this process, each on its own event loop and thread. Recipes, tests and the site use it.
+
+It is for callers that look into the server's objects. A server that shall be killed or paused needs `faults/child.py`.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ import asyncio
 import threading
 import time
 from collections.abc import Callable, Coroutine, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -14,7 +17,7 @@ from consensus_lab.zookeeper.serve.configuration.config import Config, read_conf
 from consensus_lab.zookeeper.serve.ensemble.member import Member
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.foreground import loop_factory
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from consensus_lab.zookeeper.serve.layout import Layout, write_zoo_cfg
 from consensus_lab.zookeeper.serve.standalone import Standalone
 
 T = TypeVar("T")
@@ -85,12 +88,8 @@ class BackgroundServer:
 
 def config_in(folder: Path, *lines: str) -> Config:
     """A configuration with its data in `folder`/data, a free loopback port, all words, and no admin server."""
-    given = [f"dataDir={folder / 'data'}", "clientPort=0", "clientPortAddress=127.0.0.1"]
-    given += ["admin.enableServer=false", "4lw.commands.whitelist=*", *lines]
-    path = folder / "zoo.cfg"
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text("\n".join(given) + "\n")
-    return read_config(path)
+    folder.mkdir(parents=True, exist_ok=True)
+    return read_config(write_zoo_cfg(folder, 0, lines))
 
 
 @contextmanager
@@ -111,16 +110,11 @@ def serving_together(folder: Path, size: int, *lines: str) -> Iterator[list[Back
 
     Raises ServeError if a server cannot start, and TimeoutError.
     """
-    ports = iter(free_ports(2 * size, ()))
-    members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in range(1, size + 1)]
-    with ExitStack() as running:
-        servers = []
-        for sid in range(1, size + 1):
-            data = folder / str(sid) / "data"
-            data.mkdir(parents=True)
-            (data / "myid").write_text(f"{sid}\n")
-            limits = ("initLimit=10", "syncLimit=5")
-            servers.append(running.enter_context(serving(folder / str(sid), *limits, *members, *lines)))
+    with closing(Layout(folder, size)) as layout, ExitStack() as running:
+        layout.choose_members()
+        layout.create(())
+        lines = ("initLimit=10", "syncLimit=5", *layout.members, *lines)
+        servers = [running.enter_context(serving(layout.home_of(sid), *lines)) for sid in layout.sids]
         late = time.monotonic() + PATIENCE
         while any(isinstance(each.server, Member) and each.server.mode == "looking" for each in servers):
             if time.monotonic() > late:

@@ -1,20 +1,17 @@
-"""An ensemble on one machine, for teaching: each server is a process, which the teacher can stop, kill or pause.
+"""An ensemble on one machine: each server is a process, and faults are typed. `zk ensemble` and the graders use it.
 
-This module only starts the processes, asks them who leads, and prints the changes. `WORDS` explains the commands.
-`faults/ensemble.py` adds those that need the help of the servers.
+This module starts the processes, executes the typed commands, and prints each change of roles. `WORDS` explains the
+commands; those that concern the network, the clients or the clock are executed by `faults/words.py`.
 """
 
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import selectors
 import signal
 import socket
-import subprocess
 import sys
-import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -22,23 +19,34 @@ from pathlib import Path
 from typing import ClassVar, Protocol
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.zookeeper.serve.free_ports import HOST, free_ports
+from consensus_lab.net.ports import HOST
+from consensus_lab.zookeeper.serve.faults.child import Down
+from consensus_lab.zookeeper.serve.faults.control import Control
+from consensus_lab.zookeeper.serve.faults.reports import SERVING, State, hexadecimal
+from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, TypedFaults
+from consensus_lab.zookeeper.serve.layout import Layout
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 LOOK_EVERY = 0.5  # seconds
-END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
-SETTINGS = (
-    "tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*"
-)
+PATIENCE = 30.0  # seconds for a typed fault: enough to find out that a leader is silent, and to elect another
+SLOW = 0.5  # seconds after which a person is told that a fault is under way
+LIMITS = ("initLimit=10", "syncLimit=5", "maxClientCnxns=0")
 
 WORDS = {
-    "stop": "shut a server down cleanly",
-    "kill": "end a server at once, like a power failure",
-    "pause": "freeze a server: its connections stay open, but are silent",
-    "start": "start a server that is down, or continue one that is paused",
-    "restart": "shut a server down cleanly, and start it again",
-    "status": "show the role of every server",
-    "quit": "shut all servers down",
+    "stop": ("stop 2", "shut a server down cleanly"),
+    "kill": ("kill leader", "end a server at once, like a power failure"),
+    "pause": ("pause 2", "freeze a server: its connections stay open, but are silent"),
+    "start": ("start 2", "start a server that is down, or continue one that is paused"),
+    "restart": ("restart 2", "shut a server down cleanly, and start it again"),
+    "resume": ("resume 2", "continue a server that is paused"),
+    **FAULT_WORDS,
+    "status": ("status", "show the role of every server"),
+    "help": ("help", "show this list"),
+    "quit": ("quit", "shut all servers down"),
 }
+"""Each command with an example and its meaning."""
+PREFERRED = ("stop", "kill", "pause", "start", "restart", "status", "quit", "cut", "heal")
+"""If an abbreviation is ambiguous, these commands win: scripts for 0.2.0 rely on that."""
 DOING = {
     "stop": "shutting server {} down",
     "kill": "killing server {}",
@@ -46,7 +54,15 @@ DOING = {
     "start": "starting server {}",
     "restart": "shutting server {} down, and starting it again",
 }
-"""What a person is told at once. The line with the new roles may take seconds."""
+"""What is printed at once. The line with the new roles may take seconds."""
+NOTES = (
+    "A server is a number or `leader`. A SESSION is an id or an ephemeral node.\n"
+    "The beginning of a word is enough if no other word has it: `k 1` kills server 1."
+)
+EARLIER_CLIENT = (
+    "a client is turned away, because it has seen writes that these servers do not have (session {session}). If it "
+    "was a client of an earlier ensemble, restart it; with --data, clients outlive a restart of the ensemble"
+)
 
 
 class Lines(Protocol):
@@ -56,173 +72,82 @@ class Lines(Protocol):
 
 
 @dataclass
-class ServerProcess:
-    """One server: its folder, and its process if it is running."""
-
-    sid: int
-    port: int  # for clients
-    folder: Path
-    options: Sequence[str]  # for `zk serve`
-    process: subprocess.Popen[bytes] | None = None
-    paused: bool = False
-    doing: str = "down"
-
-    @property
-    def log(self) -> Path:
-        return self.folder / "log.txt"
-
-    @property
-    def recording(self) -> Path:
-        """What the server hears, for a trace."""
-        return self.folder / "heard.jsonl"
-
-    @property
-    def runs(self) -> bool:
-        return self.process is not None and self.process.poll() is None
-
-    @property
-    def command(self) -> list[str]:
-        """The command that runs the server."""
-        return [sys.executable, "-m", "consensus_lab", "zk", "serve", str(self.folder / "zoo.cfg"), *self.options]
-
-    def record(self, *facts: object) -> None:
-        """Add what the server cannot write itself to its recording, if it has one."""
-        if self.recording.exists():
-            with self.recording.open("a") as recording:
-                recording.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n")
-
-    def needless(self, word: str) -> str:
-        """The state in which this command would do nothing, if the server is in it. Else the empty string."""
-        if not self.runs:
-            return "down" if word in ("stop", "kill", "pause", "resume") else ""
-        if self.paused:
-            return "paused already" if word == "pause" else ""
-        return {"start": "running already", "resume": "not paused"}.get(word, "")
-
-    def start(self) -> None:
-        """Start the server, or continue it if it is paused."""
-        if self.paused and self.process is not None:
-            self.process.send_signal(signal.SIGCONT)
-            self.paused = False
-        elif not self.runs:
-            with self.log.open("ab") as log:  # its own process group, so that Ctrl-C reaches only the parent
-                self.process = subprocess.Popen(
-                    self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
-                )
-
-    def pause(self) -> None:
-        if self.process is not None and self.runs:
-            self.process.send_signal(signal.SIGSTOP)
-            self.paused = True
-
-    def kill(self) -> None:
-        if self.process is not None:
-            ran = self.runs
-            self.process.kill()
-            self.process.wait()
-            self.paused = False
-            if ran:
-                self.record("killed")
-
-    async def stop(self) -> None:
-        """Shut the server down cleanly; kill it if that takes too long."""
-        if self.process is None:
-            return
-        if self.paused:
-            self.start()
-        self.process.terminate()
-        with suppress(subprocess.TimeoutExpired):
-            await asyncio.get_running_loop().run_in_executor(None, self.process.wait, END_WITHIN)
-        self.kill()
-
-    async def look(self) -> str:
-        """Return the server's role, as it reports it, or its state if it does not answer."""
-        if self.paused:
-            return "paused"
-        if not self.runs:
-            return f"down{self._reason()}"
-        try:
-            async with asyncio.timeout(LOOK_EVERY):
-                reader, writer = await asyncio.open_connection(HOST, self.port)
-                writer.write(b"srvr")
-                told = (await reader.read()).decode()
-                writer.close()
-        except (OSError, TimeoutError):
-            return self.doing if self.doing in ("leader", "follower", "observer") else "starting"
-        return next((line.removeprefix("Mode: ") for line in told.splitlines() if "Mode: " in line), "looking")
-
-    def _reason(self) -> str:
-        """Return why the server has stopped, if it was not stopped from here."""
-        if self.process is None or self.process.returncode in (0, -signal.SIGKILL, -signal.SIGTERM):
-            return ""
-        lines = self.log.read_text(errors="replace").splitlines()
-        return f": {lines[-1].removeprefix('consensus-lab: ')}" if lines else ""
-
-
-@dataclass
 class LocalEnsemble:
     """The servers of one ensemble, in one folder. The last ones may be observers. `say` prints a line."""
 
     folder: Path
     size: int
-    observers: int
-    port: int
-    options: Sequence[str]
-    say: Callable[[str], None]
+    observers: int = 0
+    port: int | None = None  # the first one for clients; None: any free ones
+    options: Sequence[str] = ()
+    say: Callable[[str], None] = lambda line: None
     servers: dict[int, ServerProcess] = field(default_factory=dict)
-    told: str = ""
     records: bool = True  # whether the servers write down what they hear
     at_terminal: bool = False  # whether a person types, and not a script
-    words: ClassVar[dict[str, str]] = WORDS
-    preferred: ClassVar[Sequence[str]] = ()
-    """The words that get an abbreviation which fits other words, too. In 0.2.0 it fitted only them."""
-    settings: ClassVar[str] = SETTINGS
+    is_temporary: bool = False  # whether the servers remove the folder when this process is killed
+    settings: ClassVar[Sequence[str]] = ("tickTime=2000", *LIMITS)
     kind: ClassVar[type[ServerProcess]] = ServerProcess
     foreign: ClassVar[tuple[str, str]] = "server*/data/journal", "with --log"
     """The files of the other kind of ensemble, and how that is started."""
+    unfit: ClassVar[dict[str, str]] = {}
+    """The words that do not work in this kind of ensemble, each with what to say."""
+    notices: ClassVar[str] = "The servers notice it after syncLimit, 10 s"
 
     def prepare(self) -> None:
         """Write the configuration of every server. Raises BadInput for a port that is in use."""
         import fcntl  # noqa: F401 - every server needs it: on Windows fail as `zk serve` does, before one is started
 
-        sids = range(1, self.size + self.observers + 1)
-        clients = [self.port + number for number in range(len(sids))]
-        for port in clients:
-            refuse_taken(port)
+        count = self.size + self.observers
+        if self.port is not None:
+            for port in range(self.port, self.port + count):
+                refuse_taken(port)
+        self._warn_of_old_data(count)
+        self.layout = layout = Layout(self.folder, count, self.port)
+        layout.choose_members(self.observers)
+        layout.create(self.settings)
+        for sid, port in layout.client_ports.items():
+            self.servers[sid] = server = self.kind(sid, port, layout.home_of(sid), self.options)
+            server.recording.unlink(missing_ok=True)
+            if self.records:
+                server.command = [*server.command, "--trace", str(server.recording)]
+        self.control = Control(self.servers, self.folder, hurried=False)
+        self.control.patience = PATIENCE
+        self.control.switch(leftovers=str(self.folder) if self.is_temporary else "")
+        self._faults = TypedFaults(self.control, self.notices)
+        self._fallen: ServerProcess | None = None  # the last leader that was killed, stopped or paused
+        self._last_status = ""
+        self._reported_losses = 0
+        self._turned_away: set[int] = set()  # the sessions that were reported
+
+    def _warn_of_old_data(self, count: int) -> None:
         before = len(list(self.folder.glob("server*/zoo.cfg")))
-        if before not in (0, len(sids)):
-            alone = ", which runs standalone" if len(sids) == 1 else ""
+        if before not in (0, count):
+            alone = ", which runs standalone" if count == 1 else ""
             self.say(
                 f"warning: {self.folder} holds the data of {before} server{'s' * (before > 1)}, and this ensemble has "
-                f"{len(sids)}{alone}. Committed writes may be lost; for another size, use another folder"
+                f"{count}{alone}. Committed writes may be lost; for another size, use another folder"
             )
         if any(self.folder.glob(self.foreign[0])):
             self.say(f"warning: {self.folder} holds data of an ensemble {self.foreign[1]}, which this one cannot read")
-        ports = iter(free_ports(2 * len(sids), set(clients)))
-        members = []
-        for sid in sids:
-            role = "observer" if sid > self.size else "participant"
-            members.append(f"server.{sid}={HOST}:{next(ports)}:{next(ports)}:{role}")
-        for sid, port in zip(sids, clients, strict=True):
-            home = self.folder / f"server{sid}"
-            (home / "data").mkdir(parents=True, exist_ok=True)
-            (home / "data" / "myid").write_text(f"{sid}\n")
-            own = f"dataDir={home / 'data'}\nclientPort={port}\nclientPortAddress={HOST}"
-            (home / "zoo.cfg").write_text("\n".join((self.settings, own, *members)) + "\n")
-            self.servers[sid] = server = self.kind(sid, port, home, self.options)
-            server.recording.unlink(missing_ok=True)
-            if self.records:
-                server.options = [*self.options, "--trace", str(server.recording)]
 
     @property
     def connect_string(self) -> str:
         """The connect string for clients, with the addresses of all servers."""
-        return ",".join(f"{HOST}:{server.port}" for server in self.servers.values())
+        return self.layout.connect_string
+
+    def start(self) -> None:
+        """Start all servers, and do not wait for them."""
+        for server in self.servers.values():
+            server.start()
+
+    def kill(self) -> None:
+        """End all servers at once."""
+        for server in self.servers.values():
+            server.kill()
 
     async def run(self, lines: Lines | None) -> None:
         """Start all servers and execute the typed commands, until quit or Ctrl-C."""
-        for server in self.servers.values():
-            server.start()
+        self.start()
         watching = asyncio.create_task(self._watch())
         try:
             while lines is not None and (line := (await lines.readline()).decode(errors="replace")):
@@ -234,83 +159,166 @@ class LocalEnsemble:
             if self.at_terminal:
                 with suppress(OSError):  # the terminal was closed
                     self.say("shutting all servers down")
-            await asyncio.gather(*(server.stop() for server in self.servers.values()))
+            for server in self.servers.values():
+                server.begin_stop()  # all at once: there may be fewer threads than servers
+            await asyncio.gather(*(asyncio.to_thread(server.stop) for server in self.servers.values()))
+            self.control.clear()  # a token must not stay in the folder of --data
+
+    # -- commands ------------------------------------------------------------------------------------------------------
 
     async def obey(self, words: Sequence[str]) -> bool:
         """Execute a command line. Commands may be abbreviated. Returns whether to go on."""
         if not words:
             return True
         asked = words[0].lower()
-        found = [word for word in self.words if word.startswith(asked)]
-        preferred = [word for word in found if word in self.preferred]
+        found = [word for word in WORDS if word.startswith(asked)]
+        preferred = [word for word in found if word in PREFERRED]
         if len(preferred) == 1 and asked not in found:
             found = preferred
         if asked not in found and len(found) != 1:
-            self.say(f"{words[0]!r} is not a command; use one of {', '.join(found or self.words)}")
+            self.say(f"{words[0]!r} is not a command; use one of {', '.join(found or WORDS)}")
         elif (word := asked if asked in found else found[0]) == "quit":
             return False
         elif word == "status":
-            self.told = ""  # so that the status is printed again
+            self._last_status = ""  # so that it is printed again
+        elif word == "help":
+            self.say(self.help())
+        elif word in self.unfit:
+            self.say(self.unfit[word])
+        elif word in FAULT_WORDS:
+            await self._inject(word, words[1:])
         else:
-            await self.execute(word, words[1:])
+            await self._execute(word, words[1:])
         return True
+
+    def help(self) -> str:
+        """Each word with an example."""
+        rows = [row for word, row in WORDS.items() if word not in self.unfit]
+        width = max(len(example) for example, _ in rows) + 2
+        lines = [f"{example:{width}}{meaning}".replace("\n", "\n" + " " * width) for example, meaning in rows]
+        return "\n".join([*lines, "", NOTES])
 
     @property
     def leader(self) -> int | None:
-        """The server that has last said that it leads."""
-        return next((sid for sid, server in self.servers.items() if server.doing == "leader"), None)
+        """Of two servers that believe that they lead, the one that is not cut off."""
+        leaders = [sid for sid, server in self.servers.items() if server.role == "leader"]
+        return min(leaders, key=self._faults.is_cut_off, default=None)
 
-    async def execute(self, word: str, rest: Sequence[str]) -> None:
+    async def _inject(self, word: str, rest: Sequence[str]) -> None:
+        """Execute a command that concerns the network, the clients or the clock."""
+        before, leader = self.control.sides, str(self.leader or "leader")
+        rest = [leader if each == "leader" else each for each in rest]
+        doing = asyncio.ensure_future(asyncio.to_thread(self._faults.do, word, rest))
+        if self.at_terminal and not (await asyncio.wait([doing], timeout=SLOW))[0]:
+            self.say(f"{word}: waiting for the servers and their clients")
+        self.say(await doing)
+        if self.control.sides != before:
+            self._record_sides()
+
+    def _record_sides(self) -> None:
+        """Tell the board of the partition. One server's recording is enough."""
+        for server in self.servers.values():
+            with suppress(FileNotFoundError):
+                if server.runs and server.recording.stat().st_size:
+                    server.record("sides", self.control.sides)
+                    return
+
+    async def _execute(self, word: str, rest: Sequence[str]) -> None:
         """Execute a command for single servers, which are given by number or as `leader`."""
+        if "leader" in rest and (refusal := self._ambiguous_leader(word)):
+            self.say(refusal)
+            return
         chosen = [str(self.leader) if number == "leader" else number for number in rest]
         if not chosen or any(not number.isdecimal() or int(number) not in self.servers for number in chosen):
             known = ", ".join(map(str, self.servers))
             self.say(f"{word} needs the number of a server ({known}) or the word leader, as in: {word} 1")
             return
         for server in (self.servers[int(number)] for number in chosen):
-            if state := server.needless(word):
+            if state := needless(word, server):
                 self.say(f"server {server.sid} is {state}: nothing to {word}")
             else:
-                await self.perform(word, server)
+                await self._perform(word, server)
 
-    async def perform(self, word: str, server: ServerProcess) -> None:
-        """Execute a command for one server."""
-        if self.at_terminal:
+    def _ambiguous_leader(self, word: str) -> str:
+        """An error text if `leader` is ambiguous, else "". After `kill leader` that word means another server."""
+        old = self._fallen
+        is_away = old is not None and old.sid != self.leader and (old.paused or not old.runs)
+        if old is not None and is_away and word in ("start", "restart", "resume"):
+            now = f"`leader` is server {self.leader} now" if self.leader else "no server leads now"
+            return f"{now}. To bring the old leader back, type: start {old.sid}"
+        return "" if self.leader else NO_LEADER
+
+    async def _perform(self, word: str, server: ServerProcess) -> None:
+        if word in ("kill", "stop", "pause") and server.sid == self.leader:
+            self._fallen = server
+        if self.at_terminal and word in DOING:
             self.say(DOING[word].format(server.sid))
         match word:
             case "start":
                 server.start()
             case "pause":
                 server.pause()
+            case "resume":
+                server.resume()
+                self.say(f"server {server.sid} goes on where it was paused")
             case "kill":
                 server.kill()
             case "stop":
-                await server.stop()
+                await asyncio.to_thread(server.stop)
             case "restart":
-                await server.stop()
+                await asyncio.to_thread(server.stop)
                 server.start()
-                server.doing = "starting"  # `look` keeps the last role of a server that does not answer
+                server.role = "starting"  # `look` keeps the last role of a server that does not answer
 
-    async def news(self) -> list[str]:
-        """The lines to print about what has happened since the last call, besides changes of roles."""
-        return []
+    # -- what is printed meanwhile -------------------------------------------------------------------------------------
 
     async def _watch(self) -> None:
         """Print who leads whenever that has changed."""
         while True:
             for server in self.servers.values():
-                server.doing = await server.look()
+                server.role = await server.look()
             for line in await self.news():
                 self.say(line)
-            told = self.describe()
-            if told != self.told:
-                self.told = told
-                self.say(told)
+            if (status := self.describe()) != self._last_status:
+                self._last_status = status
+                self.say(status)
             await asyncio.sleep(LOOK_EVERY)
 
+    async def news(self) -> list[str]:
+        """The lines to print about what has happened since the last call, besides changes of roles."""
+        lines = await asyncio.to_thread(self._earlier_clients)
+        if not self.control.switches.losses:
+            return lines
+        lost = (await asyncio.to_thread(self.control.lost_answers))[self._reported_losses :]
+        self._reported_losses += len(lost)
+        return [*lines, *map(self._faults.tell_of, lost)]
+
+    def _earlier_clients(self) -> list[str]:
+        """A line for each client that has seen more than the leader. A follower that is only behind is no news."""
+        serving = [server for server in self.servers.values() if server.role in SERVING]
+        new: set[int] = set()
+        with suppress(Down):
+            ahead = [each for server in serving if server.runs for each in server.ask("take_ahead")]
+            if ahead and (leader := self.control.leader()) is not None:
+                last = State(*self.servers[leader].ask("state")).zxid
+                new = {session for session, seen in ahead if seen > last} - self._turned_away
+        self._turned_away |= new
+        return [EARLIER_CLIENT.format(session=hexadecimal(session)) for session in sorted(new)]
+
     def describe(self) -> str:
-        """Describe the role of every server in one line."""
-        return "; ".join(f"server {sid}: {server.doing}" for sid, server in self.servers.items())
+        """The role of every server and the faults that last, in one line."""
+        is_cut_off = self._faults.is_cut_off
+        roles = [f"server {sid}: {it.role}{', cut off' * is_cut_off(sid)}" for sid, it in self.servers.items()]
+        return "; ".join([*roles, *self._faults.lasting()])
+
+
+def needless(word: str, server: ServerProcess) -> str:
+    """The state in which this command would do nothing, if the server is in it. Else the empty string."""
+    if not server.runs:
+        return "down" if word in ("stop", "kill", "pause", "resume") else ""
+    if server.paused:
+        return "paused already" if word == "pause" else ""
+    return {"start": "running already", "resume": "not paused"}.get(word, "")
 
 
 def refuse_taken(port: int) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from prompt_toolkit.completion import WordCompleter
 
-from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.prompt import Prompt
 
 
@@ -21,7 +21,7 @@ class EnsemblePrompt:
 
     def __init__(self, ensemble: LocalEnsemble, history: Path) -> None:
         write = ensemble.say
-        words = WordCompleter([*ensemble.words, "leader", "clients"])
+        words = WordCompleter([*WORDS, "leader", "clients"])
         self._prompt = Prompt("ensemble> ", history, words, lambda text: write(wrapped(str(text))))
         self._waiting: deque[str] = deque()  # what was pasted may be several lines
         ensemble.say, ensemble.at_terminal = self._prompt.print_above, True

@@ -17,10 +17,10 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, Child
+from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, OWN_GROUP, Child
+from consensus_lab.zookeeper.serve.layout import Layout, create_home, line_of
 from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS
-from consensus_lab.zookeeper.testing.ports import HOST, Ports
-from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
+from consensus_lab.zookeeper.testing.settings import settings_of
 
 __tracebackhide__ = True
 
@@ -43,10 +43,13 @@ class Processes:
         self.owner = os.getpid()
         self.folder = Path(tempfile.mkdtemp(prefix="consensus-lab-zookeeper-")).absolute()
         self.log = self.folder / "log.txt"
-        self.children = {sid: Child(self._command(sid), self.log) for sid in range(1, (size or 1) + 1)}
-        self.client_ports: dict[int, int] = {}
-        self._ports = Ports()
-        self._members: list[tuple[int, int]] = []  # the quorum port and the election port of each server
+        try:
+            self.layout = Layout(self.folder, size or 1)
+        except BaseException:  # a test may have forbidden sockets
+            self.folder.rmdir()
+            raise
+        self.client_ports = self.layout.client_ports
+        self.children = {sid: Child(self._command(sid), self.log) for sid in self.layout.sids}
         self._janitor: subprocess.Popen[bytes] | None = None
         _open.add(self)
 
@@ -54,59 +57,44 @@ class Processes:
     def closed(self) -> bool:
         return self not in _open
 
-    def home_of(self, sid: int) -> Path:
-        """The folder of one server."""
-        return self.folder / f"server{sid}"
-
     def _command(self, sid: int) -> list[str]:
         kind = "single" if self.size is None else "member"
-        return [sys.executable, "-P", "-c", PROGRAM, str(HERE.parents[2]), kind, str(self.home_of(sid))]
+        return [sys.executable, "-P", "-c", PROGRAM, str(HERE.parents[2]), kind, str(self.layout.home_of(sid))]
 
     def hire_janitor(self) -> None:
         nowhere = subprocess.DEVNULL  # whoever reads this process's output must not have to wait for the janitor
-        self._janitor = subprocess.Popen(
-            [sys.executable, "-I", "-S", str(HERE / "janitor.py"), str(self.folder)],
-            stdin=subprocess.PIPE,
-            stdout=nowhere,
-            stderr=nowhere,
-            start_new_session=True,  # Ctrl-C must not reach it; Windows ignores this, and takes the flag
-            creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
-        )
+        command = [sys.executable, "-I", "-S", str(HERE / "janitor.py"), str(self.folder)]
+        self._janitor = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=nowhere, stderr=nowhere, **OWN_GROUP)
 
     def start_afresh(self) -> None:
         """End the servers if they run, and start them without data. Does not wait for them."""
         for child in self.children.values():
             child.kill()
-        if not self.client_ports:
-            self.change_client_ports(haunted=False)
         if self.size is not None:
-            for port in (port for pair in self._members for port in pair):
-                self._ports.retire(port, haunted=False)
-            self._members = [(self._ports.reserve(), self._ports.reserve()) for _ in self.children]
+            self.layout.choose_members()
         for sid in self.children:
-            home = self.home_of(sid)
+            home = self.layout.home_of(sid)
             shutil.rmtree(home, ignore_errors=True)
-            (home / "data" / "version-2").mkdir(parents=True, exist_ok=True)
-            (home / "data" / "myid").write_bytes(b"%d\n" % sid)
+            create_home(home, sid)
+            (home / "data" / "version-2").mkdir(exist_ok=True)
         self.write_settings()
         for child in self.children.values():
             child.start()
 
-    def change_client_ports(self, *, haunted: bool) -> None:
-        """Choose new ports for clients. `haunted`: a client may still be calling the old ones."""
-        for port in self.client_ports.values():
-            self._ports.retire(port, haunted=haunted)
-        self.client_ports = {sid: self._ports.reserve() for sid in self.children}
+    def change_client_ports(self, *, may_have_clients: bool) -> None:
+        """Choose new ports for clients.
+
+        A client that a test has not stopped reconnects for ever. This process does not use its port again, but another
+        worker of pytest could, so such a port stays reserved.
+        """
+        ports = self.layout.ports
+        for sid, port in self.client_ports.items():
+            (ports.retire if may_have_clients else ports.release)(port)
+            self.client_ports[sid] = ports.reserve()
 
     def write_settings(self) -> None:
         """Write the zoo.cfg of each server. None may create its folder: the janitor may just have removed it."""
-        members = {f"server.{sid}": f"{HOST}:{one}:{other}" for sid, (one, other) in enumerate(self._members, 1)}
-        for sid, port in self.client_ports.items():
-            own = {"dataDir": str(self.home_of(sid) / "data"), "datadir.autocreate": "false"}
-            own |= {"clientPortAddress": HOST, "clientPort": str(port)}
-            file = self.home_of(sid) / "zoo.cfg"
-            file.unlink(missing_ok=True)  # ext4 sends a file that is overwritten to the disk at once, which is slow
-            file.write_bytes(zoo_cfg(self.settings | own | members))
+        self.layout.write(line_of(*each) for each in (self.settings | {"datadir.autocreate": "false"}).items())
 
     def exit_code(self, sid: int) -> int | None:
         """The exit code of a server that has stopped answering, or None if it hangs."""
@@ -130,7 +118,7 @@ class Processes:
             return
         for child in self.children.values():
             child.kill()
-        self._ports.release()
+        self.layout.close()
         shutil.rmtree(self.folder, ignore_errors=True)
         if self._janitor is not None:
             with self._janitor as janitor:  # closes the pipe, and waits

@@ -17,7 +17,6 @@ from consensus_lab.zookeeper.serve.faults.looking import looks
 from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo, hexadecimal
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
 from consensus_lab.zookeeper.testing.lost_answers import LosesAnswers
-from consensus_lab.zookeeper.testing.ports import HOST
 from consensus_lab.zookeeper.testing.processes import Processes
 from consensus_lab.zookeeper.testing.settings import settings_of
 
@@ -69,7 +68,7 @@ class Servers(LosesAnswers):
     @property
     def hosts(self) -> str:
         """The connect string for any client, such as "127.0.0.1:40123". It names killed servers, too."""
-        return ",".join(f"{HOST}:{port}" for port in self._processes.client_ports.values())
+        return self._processes.layout.connect_string
 
     @property
     def sessions(self) -> list[SessionInfo]:
@@ -258,7 +257,7 @@ class Servers(LosesAnswers):
         try:
             control.clear()
             if new_ports:
-                processes.change_client_ports(haunted=self._may_have_clients())
+                processes.change_client_ports(may_have_clients=self._may_have_clients())
             changed, processes.settings = settings != processes.settings, settings
             processes.write_settings()
             is_empty = False
@@ -295,7 +294,7 @@ class Servers(LosesAnswers):
             if PORT_TAKEN not in codes or not starts_left:
                 raise processes.why_not_started(codes)
             if may_move:
-                processes.change_client_ports(haunted=False)
+                processes.change_client_ports(may_have_clients=False)
             processes.start_afresh()
 
     def close(self) -> None:

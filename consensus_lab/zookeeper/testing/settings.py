@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from math import ceil
 
-from consensus_lab.zookeeper.testing.ports import HOST
+from consensus_lab.net.ports import HOST
 
 __tracebackhide__ = True
 
@@ -15,12 +14,10 @@ DEFAULTS = {
     "minSessionTimeout": "100",  # a client gets the timeout that it asks for, whatever the tick is
     "maxSessionTimeout": "86400000",
     "maxClientCnxns": "0",
-    "4lw.commands.whitelist": "*",
     "extendedTypesEnabled": "true",  # nodes with a time to live
     "znode.container.checkIntervalMs": "200",
     "znode.container.maxPerMinute": "6000000",
     "preAllocSize": "64",
-    "admin.enableServer": "false",
     "admin.serverAddress": HOST,
     "metricsProvider.httpHost": HOST,
 }
@@ -34,7 +31,7 @@ OURS = ("dataDir", "dataLogDir", "clientPort", "clientPortAddress", "dynamicConf
 
 
 def settings_of(given: Mapping[str, object] | None, named: Mapping[str, object]) -> dict[str, str]:
-    """Return all keys and values for zoo.cfg but the addresses and folders. The server checks them when it starts."""
+    """Return all keys and values for zoo.cfg but those of every `Layout`. The server checks them when it starts."""
     if given is not None and not isinstance(given, Mapping):
         raise TypeError(
             f"{given!r} is not a set of settings; write them as in zoo.cfg, by name or in a dict: "
@@ -64,14 +61,3 @@ def text_of(key: str, value: object) -> str:
     if isinstance(value, bool):
         return ("no", "yes")[value] if key in YES_OR_NO else str(value).lower()
     return ",".join(map(str, value)) if isinstance(value, list | tuple) else str(value)
-
-
-def zoo_cfg(settings: Mapping[str, str]) -> bytes:
-    """The file with these settings. Java's format has escapes for a backslash, and for all that is not ASCII."""
-
-    def escaped(found: re.Match[str]) -> str:
-        units = found[0].encode("utf-16-be", "surrogatepass").hex()
-        return "".join(f"\\u{units[at : at + 4]}" for at in range(0, len(units), 4))
-
-    lines = (re.sub(r"[^ -~]|\\", escaped, f"{key}={value}") for key, value in settings.items())
-    return "".join(f"{line}\n" for line in lines).encode()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError, server_of, sides_of
-from consensus_lab.zookeeper.testing.ports import HOST
 from consensus_lab.zookeeper.testing.servers import NOT_AN_ADDRESS, Servers
 
 __tracebackhide__ = True

@@ -10,7 +10,8 @@ import pytest
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import graded, known_bugs, solutions
-from consensus_lab.grading.servers.on_log.checks import outcome_of
+from consensus_lab.grading.servers.on_log.checks import PROGRAM
+from consensus_lab.grading.servers.trial_process import outcome_of
 
 PROJECT = find_lesson("23_own_zookeeper")
 BUGS = {bug.name: bug for bug in known_bugs(PROJECT)}
@@ -68,4 +69,4 @@ def test_a_known_bug_is_refuted_by_its_stage_with_its_cause(name: str) -> None:
 @pytest.mark.parametrize("log", ["multi-paxos", f"{find_lesson('21_log').folder / 'solution_raft.py'}:Server"])
 def test_other_designs_pass_too(log: str) -> None:
     files = [str(lesson.folder / "solution.py") for lesson in (PROJECT, find_lesson("12_locks"))]
-    assert outcome_of([log, *files]).wrong == ""
+    assert outcome_of(PROGRAM, [log, *files]).wrong == ""

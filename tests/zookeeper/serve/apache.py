@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,6 +13,7 @@ import pytest
 
 from tests.conftest import missing, needs
 from tests.patience import PATIENCE
+from tests.ports import reserved_port
 from tests.zookeeper.serve.wire import four_letters
 
 JAR = Path("/usr/share/java/zookeeper.jar")
@@ -88,15 +88,3 @@ def wait_until_it_serves(server: Listener) -> None:
             continue
         pytest.fail(f"the server ended before it served: {server.log.read_text()[-2000:]}")
     pytest.fail("the server did not serve in time")
-
-
-@contextmanager
-def reserved_port() -> Iterator[int]:
-    """A port of loopback that meanwhile no other socket is given, also while its server is down.
-
-    It is bound, and nobody listens on it: a server may do so beside it, since both let an address be used again.
-    """
-    with socket.socket() as held:
-        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
-        yield held.getsockname()[1]

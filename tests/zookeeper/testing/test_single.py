@@ -14,14 +14,15 @@ from kazoo.exceptions import ConnectionLoss
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.retry import KazooRetry
 
+from consensus_lab.net.ports import Ports
 from consensus_lab.zookeeper.client import CreateMode
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.configuration.properties import parse_properties
 from consensus_lab.zookeeper.serve.faults import control, looking
+from consensus_lab.zookeeper.serve.layout import line_of
 from consensus_lab.zookeeper.serve.monitoring.four_letter import WORDS
 from consensus_lab.zookeeper.testing import FaultError, ensemble, server
-from consensus_lab.zookeeper.testing.ports import Ports
-from consensus_lab.zookeeper.testing.settings import settings_of, zoo_cfg
+from consensus_lab.zookeeper.testing.settings import settings_of
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.wire import four_letters
 from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess, reset_the_mess
@@ -343,5 +344,5 @@ def test_a_start_that_finds_its_port_taken_chooses_another(monkeypatch):
 
 @pytest.mark.parametrize("folder", [r"C:\Users\张三\new\tmp", "/tmp/é 😀"])
 def test_any_folder_can_stand_in_zoo_cfg(folder):
-    (read,) = parse_properties(zoo_cfg({"dataDir": folder}).decode("latin-1"), "zoo.cfg")
+    (read,) = parse_properties(line_of("dataDir", folder).encode().decode("latin-1"), "zoo.cfg")
     assert read.value == folder

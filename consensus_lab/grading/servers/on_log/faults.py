@@ -13,15 +13,14 @@ Safety does not depend on time: a lost write or a second holder of the lock is w
 from __future__ import annotations
 
 import asyncio
-import signal
 import time
 from collections.abc import Callable, Sequence
 
-from consensus_lab.grading.servers.aimed_faults import Failed
+from consensus_lab.grading.servers.aimed_faults import Failed, last_line_of
 from consensus_lab.grading.servers.on_log.clients import KAZOOS, LOCK, WRITES, YOURS, Clients, Turn, names_at
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.serve.free_ports import HOST
+from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble, LogProcess
 
 LOOK_EVERY = 0.1  # seconds
@@ -35,10 +34,6 @@ RECOVERY = 0.95
 NO_ANSWER = 0.1
 """What a look counts for if a server has not answered it. Such a server is starting, or waits for the processor."""
 SERVING = ("leader", "follower")
-
-
-class PortTaken(Exception):
-    """Another program has taken a port of the servers. That is not the student's fault."""
 
 
 class Faults:
@@ -88,7 +83,7 @@ class Faults:
     @property
     def majority(self) -> list[LogProcess]:
         """The servers that are up and can reach each other."""
-        return [each for each in self.servers if not each.is_cut and not _is_killed(each)]
+        return [each for each in self.servers if not each.is_cut and not each.killed]
 
     async def leader(self) -> LogProcess:
         """The server that says that it leads. If none does, any server: a log needs no leader."""
@@ -127,13 +122,13 @@ class Faults:
                 raise
             await self.writing()  # if the log has stalled, the lock is not to blame
             line = sorted(await names_at(_address(self.majority[0]), LOCK) or (), key=lambda name: name[-10:])
-            told = tr(
+            message = tr(
                 "The servers take writes, but the lock no longer goes round. Its nodes, in their order: {nodes}. A "
                 "name that begins with c1 or c2 is of your lock. Does the first one wait for an event that never "
                 "comes, or has its client forgotten it?",
                 nodes=", ".join(line) or "-",
             )
-            raise Failed(told) from None
+            raise Failed(message) from None
 
     async def left_behind(self, server: LogProcess) -> None:
         """Wait until a server that is cut off has noticed that, but not for long: nothing is judged by it."""
@@ -154,7 +149,7 @@ class Faults:
             finally:
                 reading.cancel()
             if lost := [write for write in acknowledged if write.name not in reading.result()]:
-                told = tr(
+                message = tr(
                     "The acknowledged write {path} is lost: {server} does not have it. {writer} had acknowledged it "
                     "{when}. Writes that are lost in all: {count}.",
                     path=f"{WRITES}/{lost[0].name}",
@@ -163,17 +158,17 @@ class Faults:
                     when=_when(lost[0].faults),
                     count=len(lost),
                 )
-                raise Failed(told)
+                raise Failed(message)
         self.counts["kept writes"] = len(acknowledged)
 
     def _stalled(self, late: Sequence[str]) -> str:
-        told = tr(
+        message = tr(
             "The log makes no progress: {majority} are up and can reach each other, but no new command is delivered on "
             "{late}.",
             majority=Names(f"s{each.sid}" for each in self.majority),
             late=Names(late),
         )
-        return "\n  ".join([told, *dict.fromkeys(self._warnings)])
+        return "\n  ".join([message, *dict.fromkeys(self._warnings)])
 
     # -- waiting -------------------------------------------------------------------------------------------------------
 
@@ -196,9 +191,8 @@ class Faults:
         slowed = max(1.0, self._slowed * RECOVERY, (now - asked) / QUICK_LOOK, (now - began) / QUICK_WAIT)
         self._slowed = min(slowed, SLOWEST)
         for server in self.servers:
-            if server.slowed != int(self._slowed):
-                server.slowed = int(self._slowed)
-                server.tell()
+            if server.switches.slowed != int(self._slowed):
+                server.switch(slowed=int(self._slowed))
         return condition()
 
     async def _look(self) -> None:
@@ -207,26 +201,20 @@ class Faults:
         self._roles = {server.sid: role for server, role in zip(self.servers, roles, strict=True)}
         self._warnings += self.ensemble.warnings()
         for server in self.servers:
-            if not server.runs and not _is_killed(server):
-                last = ["", *server.log.read_text(errors="replace").splitlines()][-1]
-                if "cannot listen on" in last:
-                    raise PortTaken(last)
+            if server.has_failed:
+                last = last_line_of(server)
                 named = last.startswith(f"s{server.sid} ")
                 raise Failed(last if named else tr("server {sid} has stopped: {reason}", sid=server.sid, reason=last))
         for one, other in self.clients.overlaps():
-            told = tr(
+            message = tr(
                 "{one} and {other} held the lock at the same time, {when}.",
                 one=_holder(one),
                 other=_holder(other),
                 when=_when(other.faults),
             )
-            raise Failed(told)
+            raise Failed(message)
         if self.clients.raised:
             raise Failed(self.clients.raised)
-
-
-def _is_killed(server: LogProcess) -> bool:
-    return server.process is None or server.process.poll() == -signal.SIGKILL
 
 
 def _address(server: LogProcess) -> str:

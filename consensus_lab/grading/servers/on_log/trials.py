@@ -3,7 +3,7 @@
     python -m consensus_lab.grading.servers.on_log.trials LOG.py:CLASS [EXERCISE.py LOCKS.py]
 
 With a log alone, the servers must serve, and keep their data over a restart. With the files of the lock, they are
-struck while clients take turns with it. It prints one `Outcome` in JSON, and ends early when its input is closed.
+struck while clients take turns with it.
 
 To kill a server and wait shows little, because the others have equal logs and all the time to acknowledge. So each
 fault is aimed: it makes the one situation in which a certain mistake loses a write.
@@ -12,28 +12,23 @@ fault is aimed: it makes the one situation in which a certain mistake loses a wr
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import sys
 from collections.abc import Sequence
 from contextlib import redirect_stdout
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NoReturn
 
-from consensus_lab.grading.process_limits import no_limits
 from consensus_lab.grading.servers.aimed_faults import Failed
-from consensus_lab.grading.servers.on_log.checks import Outcome, lock_of
+from consensus_lab.grading.servers.on_log.checks import lock_of
 from consensus_lab.grading.servers.on_log.clients import YOURS
 from consensus_lab.grading.servers.on_log.faults import Faults
-from consensus_lab.grading.servers.real_ensemble import SIZE, on_free_ports
-from consensus_lab.grading.servers.trial_process import judge_and_end
-from consensus_lab.language.catalogue import choose
+from consensus_lab.grading.servers.trial_process import SIZE, Outcome, begin_trial, judge_and_end
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.ports import HOST
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.zookeeper.recipes.locks import Lock
-from consensus_lab.zookeeper.serve.free_ports import HOST
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble, LogProcess
 
 
@@ -88,8 +83,7 @@ async def settled(faults: Faults) -> None:
 
 async def trial(faults: Faults, lock: type[Lock] | None) -> None:
     """Raises Failed and PortTaken."""
-    for server in faults.servers:
-        server.start()
+    faults.ensemble.start()
     await faults.serving()
     for server in faults.servers:
         faults.clients.write_at(server.sid, f"{HOST}:{server.port}")
@@ -118,7 +112,7 @@ async def judged(faults: Faults, lock: type[Lock] | None) -> Outcome:
     try:
         await trial(faults, lock)
     except Failed as failed:
-        events = [f"  {number:>4}  {told}" for number, told in enumerate(faults.history, 1)]
+        events = [f"  {number:>4}  {event}" for number, event in enumerate(faults.history, 1)]
         heading = [f"  {tr('What was done to the servers:')}"] if events else []
         return Outcome("\n".join([str(failed), *heading, *events]), "NotImplementedError" in str(failed), {})
     turns = sum(faults.clients.done[name] for name in YOURS)
@@ -127,22 +121,15 @@ async def judged(faults: Faults, lock: type[Lock] | None) -> Outcome:
 
 def main(arguments: Sequence[str]) -> NoReturn:
     log, *files = arguments
-    no_limits()
-    choose()
-    logging.disable()
-    folder = TemporaryDirectory(prefix="ensemble-", ignore_cleanup_errors=True)
-    ensemble = on_free_ports(lambda port: LogEnsemble(Path(folder.name), SIZE, 0, port, [log], lambda line: None))
+    ensemble = LogEnsemble(begin_trial(), SIZE, options=[log], is_temporary=True)
+    ensemble.prepare()
 
-    def kill() -> None:
-        for server in ensemble.members:
-            server.kill()
-
-    def judge() -> object:
+    def judge() -> Outcome:
         with open(os.devnull, "w") as unheard, redirect_stdout(unheard), rule_limit(roles=(Lock,)):
             lock = lock_of(*map(load_module, map(Path, files))) if files else None
             return asyncio.new_event_loop().run_until_complete(judged(Faults(ensemble), lock))
 
-    judge_and_end(judge, kill, folder)
+    judge_and_end(judge, ensemble.kill, ensemble.folder)
 
 
 if __name__ == "__main__":

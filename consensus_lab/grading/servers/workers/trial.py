@@ -2,34 +2,28 @@
 
     python -m consensus_lab.grading.servers.workers.trial EXERCISE.py
 
-It prints one `Outcome` in JSON, and ends early when its input is closed. Each kill waits for the moment at which it
-hurts: a worker dies in `do`, the master with it, and the leading server while workers store their results.
+Each kill waits for the moment at which it hurts: a worker dies in `do`, the master with it, and the leading server
+while workers store their results.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 import sys
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NoReturn
 
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.process_limits import no_limits
 from consensus_lab.grading.promises.recipes.workers.host import MASTER, WORKER
-from consensus_lab.grading.servers.aimed_faults import Failed
-from consensus_lab.grading.servers.on_log.checks import AT_MOST, Outcome, outcome_of
-from consensus_lab.grading.servers.on_log.faults import PortTaken
-from consensus_lab.grading.servers.real_ensemble import Servers
-from consensus_lab.grading.servers.trial_process import judge_and_end
+from consensus_lab.grading.servers.aimed_faults import Failed, last_line_of
+from consensus_lab.grading.servers.trial_process import AT_MOST, SIZE, Outcome, begin_trial, judge_and_end, outcome_of
 from consensus_lab.grading.servers.workers.process import BEAT, create_nodes, hold_of
 from consensus_lab.grading.servers.workers.watch import Member, Watch
-from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 ROLES = {"m1": MASTER, "m2": MASTER, "w1": WORKER, "w2": WORKER, "w3": WORKER}
 BATCH = 6  # tasks
@@ -39,7 +33,7 @@ OWN_SESSION = 40.0  # seconds
 def works_for_real(file: Path) -> None:
     """Run the class `Program` of this file on three real servers. Raises Refuted and NotJudged."""
     __tracebackhide__ = True
-    outcome = outcome_of([str(file)], __name__)
+    outcome = outcome_of(__name__, [str(file)])
     if outcome.wrong:
         raise Refuted(outcome.wrong)
     tally.update(outcome.counts)
@@ -50,15 +44,16 @@ class Trial:
 
     def __init__(self, file: str, folder: Path) -> None:
         self.file, self.folder = file, folder
-        self.servers = Servers(folder, (), beside_apache=False)
+        self.ensemble = LocalEnsemble(folder, SIZE, is_temporary=True)
+        self.ensemble.prepare()
         self.members: list[Member] = []
         self.history: list[str] = []
 
     async def judged(self) -> Outcome:
         """Raises PortTaken, and ChildProcessError if the machine has ended a process."""
-        self.servers.start()
+        self.ensemble.start()
         await self._leader()
-        addresses = self.servers.ensemble.connect_string
+        addresses = self.ensemble.connect_string
         async with connect(addresses, OWN_SESSION, patience=AT_MOST) as zk:
             await create_nodes(zk)
             for name, role in ROLES.items():
@@ -70,7 +65,7 @@ class Trial:
                 await self._kill_worker_and_master(watch)
                 await self._kill_leader(watch)
             except Failed as failed:
-                events = [f"  {number:>4}  {told}" for number, told in enumerate(self.history, 1)]
+                events = [f"  {number:>4}  {event}" for number, event in enumerate(self.history, 1)]
                 return Outcome("\n".join([str(failed), f"  {tr('What happened before:')}", *events]), False, {})
         return Outcome("", False, {"real tasks": len(watch.tasks)})
 
@@ -106,7 +101,7 @@ class Trial:
         tasks = await self._submit(watch, held=True)
         await watch.until(lambda: any(task in watch.begun for task in tasks))
         leader = await self._leader()
-        leader.pause()
+        leader.freeze()
         self._release(tasks)
         await asyncio.sleep(3 * BEAT)  # only the aim depends on this, and no verdict
         leader.kill()
@@ -115,11 +110,11 @@ class Trial:
         await watch.until(watch.is_done)
 
     async def _leader(self) -> ServerProcess:
-        servers = list(self.servers.ensemble.servers.values())
+        servers = list(self.ensemble.servers.values())
         while True:
             roles = [await server.look() for server in servers]
-            for role in (role for role in roles if role.startswith("down")):
-                raise (PortTaken if "cannot listen on" in role else ChildProcessError)(role)
+            for server in (server for server in servers if server.has_failed):
+                raise ChildProcessError(last_line_of(server))
             if sorted(roles) == ["follower", "follower", "leader"]:
                 return servers[roles.index("leader")]
             await asyncio.sleep(BEAT)
@@ -127,17 +122,13 @@ class Trial:
     def end(self) -> None:
         for member in self.members:
             member.kill()
-        self.servers.kill()
+        self.ensemble.kill()
 
 
 def main(file: str) -> NoReturn:
-    no_limits()
-    choose()
-    logging.disable()
-    folder = TemporaryDirectory(prefix="ensemble-", ignore_cleanup_errors=True)
-    trial = Trial(file, Path(folder.name))
+    trial = Trial(file, begin_trial())
     # It gives up before the grader does, so that it can still end its servers.
-    judge_and_end(lambda: asyncio.run(asyncio.wait_for(trial.judged(), AT_MOST - 30)), trial.end, folder)
+    judge_and_end(lambda: asyncio.run(asyncio.wait_for(trial.judged(), AT_MOST - 30)), trial.end, trial.folder)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What can be done on purpose to running servers. The test fixtures and `zk ensemble` both use it.
+"""What can be done on purpose to running servers. The test fixtures, `zk ensemble` and the graders use it.
 
     the parent                               each server, in a process of its own
     Control ── Child ═══ standard input ═══> Orders ── clients, sessions, partition

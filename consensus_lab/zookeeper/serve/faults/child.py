@@ -1,7 +1,8 @@
-"""The parent's end of the pipes to one server. Each order and each answer is a line of JSON.
+"""Starts, pauses and ends the process of one server: for `zk ensemble`, the test fixtures and the graders alike.
 
-A server ends when its standard input is closed. So none outlives its parent, even if that is killed. Threads read the
-pipes on both ends, because Windows cannot wait for a pipe with a time limit.
+All of it goes through two pipes, and needs no signal. Each order and each answer is a line of JSON. A server ends when
+its standard input is closed, so none outlives its parent, even if that is killed. Threads read the pipes on both ends,
+because Windows cannot wait for a pipe with a time limit.
 """
 
 from __future__ import annotations
@@ -21,6 +22,10 @@ from consensus_lab.zookeeper.serve.faults.reports import Switches
 
 PATIENCE = 60.0  # seconds for an answer; a server answers only when it has started
 END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
+OWN_GROUP: dict[str, Any] = {"process_group": 0}
+"""For `Popen`: neither Ctrl-C in a terminal nor the end of its parent's group shall reach the process."""
+if sys.platform == "win32":
+    OWN_GROUP = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
 
 
 class Down(RuntimeError):
@@ -30,11 +35,14 @@ class Down(RuntimeError):
 class Child:
     """A server that takes orders. `command` must run a program with `Orders`; what it prints goes to `log`."""
 
+    takes_orders = True  # False for a program that can only be started and killed
+
     def __init__(self, command: Sequence[str], log: Path) -> None:
         self.command = command
         self.log = log
         self.process: subprocess.Popen[bytes] | None = None
         self.paused = False
+        self.killed = False  # whether `kill` has ended the last process
         self.switches = Switches()
         self._answers: SimpleQueue[bytes] = SimpleQueue()
         self._numbers = count(1)
@@ -46,18 +54,18 @@ class Child:
         return self.process is not None and self.process.poll() is None
 
     def start(self) -> None:
-        """Start the process unless it runs, and do not wait. Ctrl-C in a terminal will reach only the parent."""
+        """Start the process, or continue it if it is paused. Does not wait."""
         if self.runs:
+            self.resume()
             return
         self.kill()
-        apart: dict[str, Any] = {"process_group": 0}
-        if sys.platform == "win32":
-            apart = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
         with self._writing, self.log.open("ab") as log:  # no other thread's order may come before the switches
-            pipe, self._answers = subprocess.PIPE, SimpleQueue()
-            self.process = subprocess.Popen(self.command, stdin=pipe, stdout=pipe, stderr=log, **apart)
-            threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()
-            self.tell("switch", *self.switches)
+            output, self._answers = subprocess.PIPE if self.takes_orders else log, SimpleQueue()
+            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=output, stderr=log, **OWN_GROUP)
+            self.killed = False
+            if self.takes_orders:
+                threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()
+                self.tell("switch", *self.switches)
 
     def tell(self, order: str, *arguments: Any) -> None:
         """Give an order, and do not wait. It is lost if the server is down."""
@@ -75,8 +83,12 @@ class Child:
                     if answered == number:  # an earlier one belongs to a call that Ctrl-C has interrupted
                         return result
                 answers.put(b"")  # for the next caller
+        raise Down(f"the server does not answer; the last line of {self.log} is: {self.last_line() or 'missing'}")
+
+    def last_line(self) -> str:
+        """The last line of the log. If the server has stopped by itself, that says why."""
         lines = self.log.read_text(errors="replace").splitlines() if self.log.exists() else []
-        raise Down(f"the server does not answer; the last line of {self.log} is: {lines[-1] if lines else 'missing'}")
+        return lines[-1] if lines else ""
 
     def _write(self, number: int, order: str, arguments: Sequence[Any]) -> None:
         with self._writing, suppress(OSError, ValueError):  # it has just ended
@@ -95,10 +107,15 @@ class Child:
             self.tell("resume")
             self.paused = False
 
+    def begin_stop(self) -> None:
+        """Begin a clean shutdown, and do not wait."""
+        self.resume()
+        self.tell("stop")
+
     def stop(self) -> None:
         """Shut the server down cleanly; kill it if that takes too long."""
         if self.process is not None:
-            self.tell("stop")
+            self.begin_stop()
             with suppress(subprocess.TimeoutExpired):
                 self.process.wait(END_WITHIN)
         self.kill()
@@ -107,6 +124,7 @@ class Child:
         """End the server at once, like a power failure."""
         self.paused = False
         if self.process is not None:
+            self.killed |= self.runs
             self.process.kill()
             self.process.wait()
             with suppress(OSError):  # an order that it has not read

@@ -270,7 +270,6 @@ class Control(Looking):
         """Start a server that is down, or continue one that is paused."""
         child = self._child(server)
         with self._changing():
-            child.resume()
             child.start()
             child.ask("state")
         self._end_absence()

@@ -5,14 +5,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
-from typing import ClassVar
+from typing import Any, ClassVar
 
-from consensus_lab.zookeeper.serve.faults.ensemble import ControlledProcess, FaultyEnsemble
-from consensus_lab.zookeeper.serve.local_ensemble import SETTINGS, ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import LIMITS, LocalEnsemble
 from consensus_lab.zookeeper.serve.on_log.recording import Reader
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
-TIMES = "tickTime=250\nminSessionTimeout=4000\nmaxSessionTimeout=40000"
+TIMES = ("tickTime=250", "minSessionTimeout=4000", "maxSessionTimeout=40000")
 """Sessions expire in small steps of the log's clock. The shortest one depends on `member.PATIENCE`."""
 PROGRAM = "consensus_lab.scenarios.on_tcp.log_server_main"
 """It stands in a higher layer, because it loads a user's file."""
@@ -22,35 +21,31 @@ BY_THE_LOG = (
 )
 
 
-@dataclass
-class LogProcess(ControlledProcess):
-    """One server. Its `options` are the class of the log and the path of its recording."""
+class LogProcess(ServerProcess):
+    """One server. Its `options` have the class of the log."""
 
     others: Sequence[int] = ()
-    slowed: float = 1.0
 
-    @property
-    def command(self) -> list[str]:
-        return [sys.executable, "-m", PROGRAM, str(self.folder / "zoo.cfg"), *self.options]
+    def program(self, config: str) -> list[str]:
+        return [sys.executable, "-m", PROGRAM, config]
 
     @property
     def is_cut(self) -> bool:
-        return bool(self.child.switches.unreachable)
+        return bool(self.switches.unreachable)
 
-    def start(self) -> None:
-        if self.paused:
-            self.record("resumed")
-        super().start()
-
-    def tell(self) -> None:
-        """Tell the server how its switches stand, and do not wait."""
-        self.child.switches = self.child.switches._replace(slowed=self.slowed)
-        self.child.tell("switch", *self.child.switches)
+    def switch(self, **changes: Any) -> None:
+        """Change some switches of the server, and do not wait. They hold after a restart, too."""
+        self.switches = self.switches._replace(**changes)
+        self.tell("switch", *self.switches)
 
     def cut(self, is_cut: bool = True) -> None:
-        """Cut all links to the other servers, or heal them, and do not wait. That holds after a restart, too."""
-        self.child.switches = self.child.switches._replace(unreachable=self.others if is_cut else ())
-        self.tell()
+        """Cut all links to the other servers, or heal them."""
+        self.switch(unreachable=self.others if is_cut else ())
+
+    def resume(self) -> None:
+        if self.paused:
+            self.record("resumed")
+        super().resume()
 
     def pause(self) -> None:
         super().pause()
@@ -58,11 +53,10 @@ class LogProcess(ControlledProcess):
             self.record("paused")
 
 
-@dataclass
-class LogEnsemble(FaultyEnsemble):
+class LogEnsemble(LocalEnsemble):
     """`options` has the class of the log, as ``FILE.py:CLASS``."""
 
-    settings: ClassVar[str] = SETTINGS.replace("tickTime=2000", TIMES)
+    settings: ClassVar[Sequence[str]] = (*TIMES, *LIMITS)
     kind: ClassVar[type[ServerProcess]] = LogProcess
     foreign: ClassVar[tuple[str, str]] = "server*/data/version-2/log.*", "without --log"
     unfit: ClassVar[dict[str, str]] = {word: BY_THE_LOG.format(word=word) for word in ("expire", "advance")}
@@ -73,12 +67,12 @@ class LogEnsemble(FaultyEnsemble):
         self._readers = []
         for server in self.members:
             server.others = [sid for sid in self.servers if sid != server.sid]
-            told = server.recording
+            file = server.recording
             if not self.records:
-                told = server.folder / "warnings.jsonl"
-                told.unlink(missing_ok=True)
-                server.options = [*self.options, "--warnings", str(told)]
-            self._readers.append(Reader(told))
+                file = server.folder / "warnings.jsonl"
+                file.unlink(missing_ok=True)
+                server.command = [*server.command, "--warnings", str(file)]
+            self._readers.append(Reader(file))
 
     @property
     def members(self) -> list[LogProcess]:

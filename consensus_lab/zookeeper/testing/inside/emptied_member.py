@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.requests import Request
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
@@ -23,7 +24,6 @@ from consensus_lab.zookeeper.serve.storage.housekeeping import COUNTER, Snapshot
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered
 from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot
 from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
-from consensus_lab.zookeeper.testing.ports import HOST
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import DeleteContainerRequest
 

@@ -25,10 +25,10 @@ from consensus_lab.zookeeper.quorum.notifications import (
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.serve.background import config_in
 from consensus_lab.zookeeper.serve.ensemble.member import Member
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateRequest
 from tests.patience import PATIENCE
+from tests.ports import free_ports
 from tests.zookeeper.quorum.packet_stream import PacketStream
 from tests.zookeeper.serve.wire import OPEN, Wire
 
@@ -102,7 +102,7 @@ class Ensemble:
     """Three voters and the observer 4. Server `ours` is real, and the test plays the others."""
 
     def __init__(self, folder: Path, ours: int, *lines: str) -> None:
-        ports = free_ports(8, ())
+        ports = free_ports(8)
         self.quorum, self.election = dict(enumerate(ports[:4], 1)), dict(enumerate(ports[4:], 1))
         self.ours = ours
         self.ending = AsyncExitStack()

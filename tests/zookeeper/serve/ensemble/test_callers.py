@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.serve.complaints import Complaints
 from consensus_lab.zookeeper.serve.ensemble import bus, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.network import callers
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from tests.ports import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_election_port import until, with_sasl
@@ -34,7 +34,7 @@ BEGINNINGS = {
 @asynccontextmanager
 async def port_of(folder: Path, name: str, *lines: str) -> AsyncIterator[tuple[Ensemble, int, Callers]]:
     """Our server in the role in which this port takes callers, the port's number, and its callers."""
-    (masters,) = free_ports(1, ())
+    (masters,) = free_ports(1)
     async with playing(folder, 3 if name == "quorum" else 1, f"observerMasterPort={masters}", *lines) as ensemble:
         ours = ensemble.member.bus
         if name == "quorum":

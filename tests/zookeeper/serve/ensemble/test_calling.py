@@ -10,8 +10,8 @@ import pytest
 
 from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
+from tests.ports import free_ports
 
 
 def test_an_address_that_is_cut_off_does_not_keep_the_others_waiting() -> None:
@@ -30,7 +30,7 @@ def test_an_address_that_is_cut_off_does_not_keep_the_others_waiting() -> None:
 
 
 def test_nobody_answers_where_all_refuse() -> None:
-    places = [("127.0.0.1", port) for port in free_ports(2, ())]
+    places = [("127.0.0.1", port) for port in free_ports(2)]
     with pytest.raises(Unreachable) as raised:
         asyncio.run(first_to_answer(places, Resolver(), PATIENCE))
     assert str(raised.value) == "; at ".join(f"{host}:{port}: Connection refused" for host, port in places)

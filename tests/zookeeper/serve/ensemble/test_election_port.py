@@ -28,7 +28,7 @@ from consensus_lab.zookeeper.quorum.notifications import (
 from consensus_lab.zookeeper.serve.ensemble import election_port, links
 from consensus_lab.zookeeper.serve.ensemble.authentication import Login, exchange
 from consensus_lab.zookeeper.serve.ensemble.network import search
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble import scripted
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, Ensemble, playing, reach
 
@@ -103,7 +103,7 @@ def test_a_server_with_a_lower_number_is_called_where_it_says(tmp_path: Path, si
     async def story() -> None:
         async with playing(tmp_path, 3) as ensemble:
             await lead(ensemble)
-            (port,) = free_ports(1, ensemble.election.values())
+            (port,) = free_ports(1)
             calls = await calls_at(ensemble, port)
             await ended((await greet(ensemble, sid, port))[0])
             reader, writer = await calls.get()
@@ -129,7 +129,7 @@ def test_a_greeting_counts_only_after_the_password(tmp_path: Path, caplog: pytes
 
     async def story() -> None:
         async with playing(tmp_path, 3, *with_sasl(tmp_path), *DEMANDED) as ensemble:
-            strange, own = free_ports(2, ensemble.election.values())
+            strange, own = free_ports(2)
             wrong, right = await calls_at(ensemble, strange), await calls_at(ensemble, own)
             (await greet(ensemble, 0, strange))[1].close()
             await until(lambda: "does it have quorum.auth.learnerRequireSasl=true?" in caplog.text)
@@ -149,7 +149,7 @@ def test_a_member_is_called_at_its_old_address_while_a_new_one_is_only_proposed(
             process = ensemble.member.process
             active = process.configuration
             assert isinstance(active, Membership)
-            moved = replace(active.members[1], places=(Place(LOOPBACK, *free_ports(2, ensemble.election.values())),))
+            moved = replace(active.members[1], places=(Place(LOOPBACK, *free_ports(2)),))
             process.use(active, replace(active, members={**active.members, 1: moved}, version=1))
             await (await calls_at(ensemble, ensemble.election[1])).get()
             assert (LOOPBACK, ensemble.quorum[1]) in ensemble.member.bus.masters.places_of(1)
@@ -365,7 +365,7 @@ def test_a_learner_says_whom_it_cannot_follow(tmp_path: Path, caplog: pytest.Log
     caplog.set_level(logging.INFO, "consensus_lab.serve")
 
     async def story() -> None:
-        (masters,) = free_ports(1, ())
+        (masters,) = free_ports(1)
         async with playing(tmp_path, ours, *[f"observerMasterPort={masters}"] * (ours == 4)) as ensemble:
             await ensemble.vote(3, 3)
             await ensemble.vote(2, 3)

@@ -13,7 +13,8 @@ from consensus_lab.zookeeper.serve.errors import DataDirError
 from consensus_lab.zookeeper.serve.storage import ensemble_lock
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from tests.patience import PATIENCE
-from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, first_of_free_ports
+from tests.ports import first_of_free_ports
+from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed
 
 
 def files_in(folder: Path) -> dict[Path, bytes]:

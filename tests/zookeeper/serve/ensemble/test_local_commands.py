@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
-from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 
-def prepared(folder: Path, size: int, said: list[str]) -> LocalEnsemble:
-    ensemble = LocalEnsemble(folder, size, 0, first_of_free_ports(size), (), said.append)
+def prepared(folder: Path, size: int, output: list[str]) -> LocalEnsemble:
+    ensemble = LocalEnsemble(folder, size, say=output.append)
     ensemble.prepare()
     return ensemble
 
@@ -28,19 +28,19 @@ def prepared(folder: Path, size: int, said: list[str]) -> LocalEnsemble:
 def test_a_command_without_effect_says_why(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, word: str, runs: bool, paused: bool, state: str
 ) -> None:
-    said: list[str] = []
-    ensemble = prepared(tmp_path, 3, said)
+    output: list[str] = []
+    ensemble = prepared(tmp_path, 3, output)
     monkeypatch.setattr(ServerProcess, "runs", runs)
     ensemble.servers[3].paused = paused
     asyncio.run(ensemble.obey([word, "3"]))
-    assert said == [f"server 3 is {state}: nothing to {word}"]
+    assert output == [f"server 3 is {state}: nothing to {word}"]
 
 
 def test_another_size_on_the_same_folder_gets_a_warning(tmp_path: Path) -> None:
-    said: list[str] = []
-    prepared(tmp_path, 3, said)
-    prepared(tmp_path, 3, said)
-    assert not said
-    prepared(tmp_path, 1, said)
-    assert len(said) == 1
-    assert "holds the data of 3 servers, and this ensemble has 1" in said[0]
+    output: list[str] = []
+    prepared(tmp_path, 3, output)
+    prepared(tmp_path, 3, output)
+    assert not output
+    prepared(tmp_path, 1, output)
+    assert len(output) == 1
+    assert "holds the data of 3 servers, and this ensemble has 1" in output[0]

@@ -8,15 +8,14 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from random import sample
 from threading import Timer
 
 import pytest
 from kazoo.client import KazooClient
 
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.zookeeper.serve.free_ports import claim
 from tests.patience import PATIENCE
+from tests.ports import first_of_free_ports
 
 pytestmark = pytest.mark.long
 
@@ -66,14 +65,6 @@ def ensemble(*options: str) -> Iterator[Typed]:
             typed.limit.cancel()
             typed.process.terminate()
     assert typed.process.returncode == 0
-
-
-def first_of_free_ports(count: int) -> int:
-    """The first of several free ports in a row, below the range from which the system assigns ports."""
-    for first in sample(range(20_000, 32_000, count), 1000):
-        if all(map(claim, range(first, first + count))):
-            return first
-    raise AssertionError("there are no free ports")
 
 
 @contextmanager

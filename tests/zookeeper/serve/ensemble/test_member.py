@@ -9,11 +9,11 @@ import pytest
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving_together
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.errors import ServeError, StoreError
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.tls import new_context, with_servers
 from tests.ensemble.clients import client
 from tests.patience import until
+from tests.ports import free_ports
 from tests.zookeeper.serve.test_tls import PEM
 
 
@@ -59,7 +59,7 @@ async def collected(metrics: Metrics) -> dict[str, float]:
 
 def alone(folder: Path, *lines: str) -> Path:
     """The configuration of an ensemble of one, without a port for clients."""
-    quorum, election = free_ports(2, ())
+    quorum, election = free_ports(2)
     (folder / "myid").write_text("1")
     given = (f"dataDir={folder}", "initLimit=5", "syncLimit=2", "standaloneEnabled=false", "admin.enableServer=false")
     (folder / "zoo.cfg").write_text("\n".join((*given, f"server.1=127.0.0.1:{quorum}:{election}", *lines)))

@@ -17,8 +17,8 @@ from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to
 from consensus_lab.zookeeper.serve.ensemble.identity import examine
 from consensus_lab.zookeeper.serve.ensemble.network import resolver, search
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, is_address, plain_address
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from tests.patience import PATIENCE
+from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, playing
 from tests.zookeeper.serve.ensemble.test_election_port import calls_at, greet, until
 
@@ -61,7 +61,7 @@ def test_a_member_is_found_once_its_name_leads_to_it(
     monkeypatch.setattr(search, "CALL_EVERY", 0.005)
 
     async def story() -> None:
-        (port,) = free_ports(1, ())
+        (port,) = free_ports(1)
         async with playing(tmp_path, 3, f"server.1=zk1.test:1:{port}", "cnxTimeout=100") as ensemble:
             calls = await calls_at(ensemble, port)
             lacks = f"election: cannot reach server 1 at zk1.test:{port}"

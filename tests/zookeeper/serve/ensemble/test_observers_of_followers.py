@@ -11,7 +11,7 @@ from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.observer_master import ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.packets import encode_packet
-from consensus_lab.zookeeper.serve.free_ports import free_ports
+from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble.scripted import Ensemble, HungUp, Line, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation
 
@@ -35,7 +35,7 @@ async def observe(ensemble: Ensemble, port: int, last: Zxid) -> Line:
     ],
 )
 def test_an_observer_is_only_cut_back_to_an_earlier_epoch(tmp_path: Path, last: Zxid, answer: type) -> None:
-    (port,) = free_ports(1, ())
+    (port,) = free_ports(1)
 
     async def story() -> None:
         async with playing(tmp_path, 1, f"observerMasterPort={port}") as ensemble:
@@ -58,7 +58,7 @@ def test_an_observer_is_only_cut_back_to_an_earlier_epoch(tmp_path: Path, last: 
 
 def test_an_observer_that_comes_back_gets_no_answer_to_its_earlier_sync(tmp_path: Path) -> None:
     """It would take it for the answer to its next one, before all that was committed by then has come."""
-    (port,) = free_ports(1, ())
+    (port,) = free_ports(1)
 
     async def story() -> None:
         async with playing(tmp_path, 1, f"observerMasterPort={port}") as ensemble:
@@ -81,7 +81,7 @@ def test_an_observer_that_comes_back_gets_no_answer_to_its_earlier_sync(tmp_path
 
 def test_an_observer_may_take_long_to_store_what_it_lacked(tmp_path: Path) -> None:
     """It says nothing meanwhile. If it were disconnected, it would begin again, for ever."""
-    (port,) = free_ports(1, ())
+    (port,) = free_ports(1)
 
     async def story() -> None:
         async with playing(tmp_path, 1, f"observerMasterPort={port}") as ensemble:
@@ -99,7 +99,7 @@ def test_an_observer_may_take_long_to_store_what_it_lacked(tmp_path: Path) -> No
 
 def test_an_observer_is_not_accepted_before_the_follower_has_entered_the_epoch(tmp_path: Path) -> None:
     """The follower does not know yet which of its transactions are committed."""
-    (port,) = free_ports(1, ())
+    (port,) = free_ports(1)
 
     async def story() -> None:
         async with playing(tmp_path, 1, f"observerMasterPort={port}") as ensemble:

@@ -19,13 +19,13 @@ from consensus_lab.zookeeper.quorum.notifications import GREETING, Greeting, enc
 from consensus_lab.zookeeper.quorum.packets import encode_packet
 from consensus_lab.zookeeper.serve.background import serving
 from consensus_lab.zookeeper.serve.ensemble.network import search
-from consensus_lab.zookeeper.serve.free_ports import free_ports
 from consensus_lab.zookeeper.shell.text import refusal
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, ReconfigRequest
+from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, lead, playing, reach
 from tests.zookeeper.serve.wire import Wire
 
@@ -119,7 +119,7 @@ def test_a_vote_does_not_take_back_the_warning_about_a_wrong_election_port(tmp_p
             for sid in 1, 3:
                 listed = f"{LOOPBACK}:{ensemble.election[sid]}"
                 await log.says(f"cannot reach server {sid} at {listed}")
-                (port,) = free_ports(1, ensemble.election.values())
+                (port,) = free_ports(1)
                 ensemble.election[sid] = port
                 await ensemble.vote(sid, 2)
                 if sid == 1:  # it asks to be called back

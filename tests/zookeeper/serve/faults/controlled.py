@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import threading
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
@@ -10,9 +9,9 @@ from pathlib import Path
 
 from kazoo.client import KazooClient
 
-from consensus_lab.zookeeper.serve.faults.child import Child
 from consensus_lab.zookeeper.serve.faults.control import Control, FaultError
-from consensus_lab.zookeeper.testing.ports import Ports
+from consensus_lab.zookeeper.serve.layout import Layout
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 from tests.patience import PATIENCE
 
 SETTINGS = """
@@ -22,8 +21,6 @@ syncLimit=6000
 maxSessionTimeout=600000
 forceSync=no
 extendedTypesEnabled=true
-clientPortAddress=127.0.0.1
-admin.enableServer=false
 """
 """No timeout between servers is over while a test runs: what happens, a fault has done."""
 TIMEOUT = 300  # seconds, of a session
@@ -32,17 +29,10 @@ AT_ONCE = {"max_tries": -1, "delay": 0.01, "backoff": 1, "max_jitter": 0}
 
 @contextmanager
 def controlled(folder: Path, size: int) -> Iterator[Control]:
-    held = Ports()  # so that no other test takes one while a server starts
-    ports, sids = iter(held.reserve, None), range(1, size + 1)
-    members = [f"server.{sid}=127.0.0.1:{next(ports)}:{next(ports)}" for sid in sids if size > 1]
-    children = {}
-    for sid in sids:
-        home = folder / str(sid)
-        home.mkdir()
-        (home / "myid").write_text(str(sid))
-        (home / "zoo.cfg").write_text("\n".join([SETTINGS, f"dataDir={home}", f"clientPort={next(ports)}", *members]))
-        command = [sys.executable, "-m", "consensus_lab", "zk", "serve", str(home / "zoo.cfg"), "--controlled"]
-        children[sid] = Child(command, home / "log.txt")
+    layout = Layout(folder, size)
+    layout.choose_members()
+    layout.create(SETTINGS.split())
+    children = {sid: ServerProcess(sid, port, layout.home_of(sid), ()) for sid, port in layout.client_ports.items()}
     control = Control(children, folder)
     try:
         for child in children.values():
@@ -52,7 +42,7 @@ def controlled(folder: Path, size: int) -> Iterator[Control]:
     finally:
         for child in children.values():
             child.kill()
-        held.release()
+        layout.close()
 
 
 @contextmanager

@@ -20,7 +20,8 @@ from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 from tests.course.printed_examples import both
 from tests.patience import PATIENCE, until
-from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble, first_of_free_ports
+from tests.ports import first_of_free_ports
+from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble
 from tests.zookeeper.serve.faults.controlled import Client, started
 
 ALL_SERVE = r"^(server \d: (leader|follower)(; |$)){3}$"

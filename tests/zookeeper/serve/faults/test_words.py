@@ -12,10 +12,10 @@ from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError, milliseconds_of, session_of
-from consensus_lab.zookeeper.serve.faults.ensemble import ControlledProcess, FaultyEnsemble
+from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
 from consensus_lab.zookeeper.shell.ensemble_prompt import EnsemblePrompt
-from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
 
 ID = 0x100007F3A2C0000
 
@@ -42,9 +42,9 @@ def test_time_moves_only_on() -> None:
             milliseconds_of(wrong)
 
 
-def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemble) -> list[str]:
-    said: list[str] = []
-    ensemble = kind(folder, 3, 0, first_of_free_ports(3), (), said.append)
+def answers(folder: Path, *lines: str, kind: type[LocalEnsemble] = LocalEnsemble) -> list[str]:
+    output: list[str] = []
+    ensemble = kind(folder, 3, say=output.append)
     ensemble.prepare()
 
     async def type_all() -> None:
@@ -52,7 +52,7 @@ def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemb
             await ensemble.obey(line.split())
 
     asyncio.run(type_all())
-    return said
+    return output
 
 
 @pytest.mark.parametrize(
@@ -85,23 +85,23 @@ def answers(folder: Path, *lines: str, kind: type[FaultyEnsemble] = FaultyEnsemb
     ],
 )
 def test_each_line_gets_an_answer(tmp_path: Path, line: str, answer: str) -> None:
-    (said,) = answers(tmp_path, line)
-    assert said.startswith(answer)
+    (output,) = answers(tmp_path, line)
+    assert output.startswith(answer)
 
 
 @pytest.mark.parametrize("word", ["start", "restart", "resume"])
 def test_the_word_leader_does_not_bring_back_the_one_that_was_killed(tmp_path: Path, monkeypatch, word: str) -> None:
-    running, said = {1, 2, 3}, list[str]()
-    monkeypatch.setattr(ControlledProcess, "runs", property(lambda server: server.sid in running))
-    monkeypatch.setattr(ControlledProcess, "kill", lambda server: running.remove(server.sid))
-    monkeypatch.setattr(ControlledProcess, "start", lambda server: said.append("started"))
-    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), said.append)
+    running, output = {1, 2, 3}, list[str]()
+    monkeypatch.setattr(ServerProcess, "runs", property(lambda server: server.sid in running))
+    monkeypatch.setattr(ServerProcess, "kill", lambda server: running.remove(server.sid))
+    monkeypatch.setattr(ServerProcess, "start", lambda server: output.append("started"))
+    ensemble = LocalEnsemble(tmp_path, 3, say=output.append)
     ensemble.prepare()
     for leader, line in (3, "kill leader"), (2, f"{word} leader"):
         for sid, server in ensemble.servers.items():
-            server.doing = "leader" if sid == leader else "follower"
+            server.role = "leader" if sid == leader else "follower"
         asyncio.run(ensemble.obey(line.split()))
-    assert said == ["`leader` is server 2 now. To bring the old leader back, type: start 3"]
+    assert output == ["`leader` is server 2 now. To bring the old leader back, type: start 3"]
 
 
 def test_a_healed_server_joins_those_that_were_not_cut_off(tmp_path: Path) -> None:
@@ -113,13 +113,13 @@ def test_a_healed_server_joins_those_that_were_not_cut_off(tmp_path: Path) -> No
 def test_on_a_log_help_leaves_out_what_does_not_work_there(tmp_path: Path) -> None:
     (everything,) = answers(tmp_path, "help")
     fewer, refusal = answers(tmp_path, "help", "advance 1", kind=LogEnsemble)
-    assert {line.split()[0] for line in everything.splitlines() if line} >= set(FaultyEnsemble.words)
+    assert {line.split()[0] for line in everything.splitlines() if line} >= set(WORDS)
     assert "advance" not in fewer
     assert refusal.startswith("advance does not work with --log")
 
 
 def test_the_status_shows_each_fault_that_lasts(tmp_path: Path) -> None:
-    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), lambda line: None)
+    ensemble = LocalEnsemble(tmp_path, 3)
     ensemble.prepare()
     for line in ("partition 1 | 2 | 3", "cut clients", "lose set /a"):
         asyncio.run(ensemble.obey(line.split()))
@@ -130,9 +130,9 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "30")
-    monkeypatch.setattr(ControlledProcess, "start", lambda server: None)
-    said: list[str] = []
-    ensemble = FaultyEnsemble(tmp_path, 3, 0, first_of_free_ports(3), (), said.append)
+    monkeypatch.setattr(ServerProcess, "start", lambda server: None)
+    output: list[str] = []
+    ensemble = LocalEnsemble(tmp_path, 3, say=output.append)
     ensemble.prepare()
 
     async def obey_all(prompt: EnsemblePrompt) -> None:
@@ -142,7 +142,7 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
     with create_pipe_input() as keys, create_app_session(keys, DummyOutput()):
         keys.send_text("sta\rp 1\rstart 1\r\x04")
         asyncio.run(obey_all(EnsemblePrompt(ensemble, tmp_path / "history")))
-    assert said == [
+    assert output == [
         "'sta' is not a command; use\n  one of start, status",
         "server 1 is down: nothing to\n  pause",
         "starting server 1",

@@ -14,7 +14,6 @@ from click.testing import CliRunner
 from consensus_lab.board.deck import Deck, Telling
 from consensus_lab.cli import main
 from consensus_lab.grading.servers.ensemble_clients import session
-from consensus_lab.grading.servers.real_ensemble import on_free_ports
 from consensus_lab.zookeeper.on_log.server import RECENT
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
@@ -22,8 +21,9 @@ from consensus_lab.zookeeper.serve.on_log.following import follow
 from consensus_lab.zookeeper.serve.on_log.member import Roles
 from consensus_lab.zookeeper.serve.on_log.recording import Reader, Recorder
 from tests.patience import until
+from tests.ports import first_of_free_ports
 from tests.zookeeper.on_log.test_log_server import three
-from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble, first_of_free_ports
+from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble
 
 ALL_SERVE = r"^(server \d: (leader|follower)(; |$)){%d}$"
 OWN = """
@@ -192,5 +192,5 @@ def test_data_of_the_other_kind_of_ensemble_is_warned_of(tmp_path: Path, kind: t
     (tmp_path / "server1/data/version-2").mkdir(parents=True)
     (tmp_path / "server1/data" / file).touch()
     said: list[str] = []
-    on_free_ports(lambda port: kind(tmp_path, 3, 0, port, [], said.append))
+    kind(tmp_path, 3, say=said.append).prepare()
     assert [line.endswith("--log, which this one cannot read") for line in said] == [True]
