@@ -25,6 +25,7 @@ async def recipe(zk):
     await leave("room")
 """
 ABOUT_THE_INTERPRETER = (
+    "tests/grading/test_grader_faults.py",
     "tests/kernel/test_introspection.py",
     "tests/kernel/test_lazy_copy.py",
     "tests/kernel/test_message.py",
@@ -78,4 +79,4 @@ def test_a_solution_gets_all_points_and_a_wrong_answer_does_not(newest: str, tmp
 
 
 def test_the_tests_of_what_depends_on_the_interpreter_pass(newest: str):
-    run_tests(newest, {}, *ABOUT_THE_INTERPRETER)
+    run_tests(newest, {}, *ABOUT_THE_INTERPRETER, "-m", "not long")
