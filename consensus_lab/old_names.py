@@ -263,6 +263,8 @@ MOVED = {
 }
 """Old path to new path, both without the package's own name."""
 RENAMED: dict[str, str] = {
+    "check.lint:Line": "check.lint:TrialStep",
+    "check.lint:told": "check.lint:sorted_findings",
     "check.linearizability:Ruling": "check.linearizability:HistoryRuling",
     "check.linearizability:Verdict": "check.linearizability:HistoryVerdict",
     "grading.recipe_checks:events_heard": "old_versions.comparing:events_heard",
