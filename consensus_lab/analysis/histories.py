@@ -20,7 +20,7 @@ from consensus_lab.kernel.trace import BadText
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Put
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned
 from consensus_lab.scenarios.replay import beginning, is_trace
-from consensus_lab.scenarios.targets import told_by
+from consensus_lab.scenarios.targets import steps_of_target
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim import Submit, World, WorldStep
 
@@ -130,7 +130,7 @@ def history_named(target: str) -> HistoryFile | ServedHistory:
         except BadText as error:
             raise BadInput(f"{target}: {error}") from None
     try:
-        cast, steps, _ = told_by(target)
+        cast, steps, _ = steps_of_target(target)
     except BadInput as error:
         hint = f"; and a history begins with {FORMAT!r}" if Path(target).is_file() and not is_trace(target) else ""
         raise BadInput(f"{error}{hint}") from None

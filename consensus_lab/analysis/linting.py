@@ -34,8 +34,9 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import SHIPPED, quoted
 from consensus_lab.kernel.trace import write_parameters
 from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.roles import has_cast, part_of
 from consensus_lab.scenarios.scenario import scenarios_in
-from consensus_lab.scenarios.targets import cast_of, classes_that_play, has_cast, part_of
+from consensus_lab.scenarios.targets import cast_of, classes_that_play
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.scenarios.user_modules import line_of, load_module

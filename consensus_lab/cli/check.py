@@ -34,7 +34,7 @@ from consensus_lab.grading.difference_from_library import first_difference
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import in_clauses
-from consensus_lab.scenarios.targets import cast_of, told_by
+from consensus_lab.scenarios.targets import cast_of, steps_of_target
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Impossible, RuleFailed
@@ -200,7 +200,7 @@ def continued(exploration: Exploration, after: str | None) -> Exploration:
     """Begin the search where a story ends. Raises BadInput if its steps are impossible here."""
     if after is None:
         return exploration
-    _, steps, failure = told_by(after)
+    _, steps, failure = steps_of_target(after)
     if failure:
         raise BadInput(f"the search cannot begin where {after} ends, because it fails: {failure}")
     try:

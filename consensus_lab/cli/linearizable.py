@@ -14,7 +14,7 @@ from consensus_lab.check.linearizability.drawing import svg_of
 from consensus_lab.check.linearizability.judge import STEPS
 from consensus_lab.check.linearizability.notation import HistoryFile
 from consensus_lab.check.linearizability.search import Meter
-from consensus_lab.check.linearizability.timeline import told
+from consensus_lab.check.linearizability.timeline import as_text
 from consensus_lab.cli import example
 from consensus_lab.cli.arguments import OutputFile, ScenarioName, Seconds, write
 from consensus_lab.exit_codes import ExitCode
@@ -102,7 +102,7 @@ def orders(verdict: HistoryVerdict) -> list[str]:
 def show(window: Window, picture: Path | None) -> None:
     """Draw the part without a valid order here, and as SVG if a file is given."""
     click.echo()
-    click.echo(told(window))
+    click.echo(as_text(window))
     if picture is not None:
         write(picture, svg_of(window))
         click.echo(f"\nDrawn in {picture}")

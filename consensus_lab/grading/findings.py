@@ -99,9 +99,9 @@ class Finding:
         """ZooKeeper's steps are mostly disks, pings and answers on their way, so its runs are told in sentences."""
         if self.cast.protocol != "zookeeper" or self.kind is NotWritten:
             return trail(self.steps)
-        from consensus_lab.grading.zookeeper_run import told_run  # the other lessons need not load ZooKeeper
+        from consensus_lab.grading.zookeeper_run import report_lines  # the other lessons need not load ZooKeeper
 
-        return told_run(World.of(self.cast), self.steps, self.grader)
+        return report_lines(World.of(self.cast), self.steps, self.grader)
 
     def _has_begun(self) -> bool:
         """Whether there is a world to look at: not when a rule raised as the nodes were switched on."""

@@ -36,7 +36,7 @@ class RunLine(NamedTuple):
     seconds: float
 
 
-def told_run(start: World, steps: Sequence[WorldStep], grader: str = "") -> Iterator[str]:
+def report_lines(start: World, steps: Sequence[WorldStep], grader: str = "") -> Iterator[str]:
     """The lines of a report. `grader` is the client that does not run the student's code, if there is one."""
     lines = _without_repetitions(list(_lines(start, steps, grader)))
     earlier = max(0, len(lines) - LAST_LINES)

@@ -9,7 +9,6 @@ answer.
 from __future__ import annotations
 
 import importlib
-import importlib.util
 import inspect
 import textwrap
 from collections.abc import Callable, Mapping
@@ -19,7 +18,7 @@ from typing import Any, TypeVar
 
 from consensus_lab.kernel import Invariant, Links, Process
 from consensus_lab.scenarios.catalogue import protocol as package_of
-from consensus_lab.scenarios.catalogue import protocols, scenario_path
+from consensus_lab.scenarios.catalogue import scenario_path
 from consensus_lab.scenarios.script import TextScript, read_script
 
 Kind = TypeVar("Kind", bound=type[Process])
@@ -183,11 +182,6 @@ def bank(protocol: str) -> tuple[Mutant, ...]:
     """The wrong answers to a protocol, such as two-phase-commit. Raises ModuleNotFoundError if it has none."""
     found: tuple[Mutant, ...] = importlib.import_module(_module_of(protocol)).MUTANTS
     return found
-
-
-def protocols_with_bank() -> tuple[str, ...]:
-    """The names of the protocols that have wrong answers, in the order of the course."""
-    return tuple(name for name in protocols() if importlib.util.find_spec(_module_of(name)))
 
 
 def _module_of(protocol: str) -> str:

@@ -33,9 +33,7 @@ from consensus_lab.scenarios.catalogue import (
 )
 from consensus_lab.scenarios.free_run import free_run
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
-from consensus_lab.scenarios.roles import Playing
-from consensus_lab.scenarios.roles import has_cast as has_cast
-from consensus_lab.scenarios.roles import part_of as part_of
+from consensus_lab.scenarios.roles import Playing, part_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in
@@ -79,7 +77,7 @@ def scenario_of(target: str) -> Scenario:
     return recorded_scenario(Path(target)) if is_trace(target) else load_scenario(target)
 
 
-def told_by(target: str) -> tuple[Cast, WorldTrace, str | None]:
+def steps_of_target(target: str) -> tuple[Cast, WorldTrace, str | None]:
     """The cast of a scenario or a trace, its steps, and the reason if it could not be followed to its end.
 
     Raises BadInput if it is neither.

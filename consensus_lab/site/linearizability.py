@@ -8,7 +8,7 @@ from pathlib import Path
 from consensus_lab.analysis.histories import ServedHistory, history_named
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, HistoryVerdict, Model, judge, minimise
 from consensus_lab.check.linearizability.drawing import svg, svg_of
-from consensus_lab.check.linearizability.timeline import drawn, timeline, told
+from consensus_lab.check.linearizability.timeline import as_text, drawn, timeline
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.errors import BuildFailed
 
@@ -42,7 +42,7 @@ def history_figure(name: str) -> str:
 def _violated(verdict: HistoryVerdict, model: Model) -> tuple[str, str]:
     assert verdict.offending is not None
     window = minimise(verdict.offending, model)
-    return svg_of(window), told(window)
+    return svg_of(window), as_text(window)
 
 
 def _explained(verdict: HistoryVerdict, model: Model) -> tuple[str, str]:

@@ -11,7 +11,7 @@ from consensus_lab.grading.difference_from_library import (
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.failure import TimeLimit
-from consensus_lab.mutants import Mutant, bank, protocols_with_bank
+from consensus_lab.mutants import Mutant, bank
 from consensus_lab.mutants.two_phase_commit import (
     CommitsAtTheFirstYes,
     CountsMessagesInsteadOfVoters,
@@ -23,6 +23,7 @@ from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, play
+from tests.mutants.banks import protocols_with_bank
 
 pytestmark = pytest.mark.usefixtures("traces")
 

@@ -5,9 +5,10 @@ from typing import Any
 import pytest
 
 from consensus_lab.check import Falsified, explore
-from consensus_lab.mutants import Equivalent, Mutant, bank, paxos, protocols_with_bank
+from consensus_lab.mutants import Equivalent, Mutant, bank, paxos
 from consensus_lab.mutants.searching import ask, exploration
 from consensus_lab.protocols.paxos import cast
+from tests.mutants.banks import protocols_with_bank
 
 pytestmark = pytest.mark.long
 

@@ -6,11 +6,12 @@ from typing import Any
 import pytest
 
 from consensus_lab.kernel import Cast
-from consensus_lab.mutants import Mutant, bank, protocols_with_bank
+from consensus_lab.mutants import Mutant, bank
 from consensus_lab.scenarios.catalogue import protocol, words_of
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.sim.pickers import Seeded
+from tests.mutants.banks import protocols_with_bank
 
 pytestmark = pytest.mark.long
 

@@ -17,7 +17,7 @@ from consensus_lab.check.linearizability.judge import HistoryRuling, PartVerdict
 from consensus_lab.check.linearizability.minimise import impossible_from, minimise
 from consensus_lab.check.linearizability.models import Model
 from consensus_lab.check.linearizability.search import Meter
-from consensus_lab.check.linearizability.timeline import told
+from consensus_lab.check.linearizability.timeline import as_text
 from consensus_lab.kernel import Address, Cast, Decision, View, invariant, summary
 from consensus_lab.kernel.cast import numbered, refuse_unless
 from consensus_lab.kernel.client import Answered, Call, Called, Client, OfOperation, verb_and_arguments
@@ -98,7 +98,7 @@ class ModelService(Service):
 
     def drawing(self, view: View) -> list[str]:
         part = _offending(self.model, _until_last_answer(view))
-        return told(minimise(part, self.model), WIDTH, moments=False).splitlines() if part else []
+        return as_text(minimise(part, self.model), WIDTH, moments=False).splitlines() if part else []
 
 
 # -- the history ------------------------------------------------------------------------------------------------------

@@ -131,7 +131,7 @@ def drawn(shape: Timeline) -> list[str]:
     return lines + [f"{'':<{margin}}  {line}" for line in shape.legend]
 
 
-def told(window: Window, width: int = WIDTH, *, moments: bool = True) -> str:
+def as_text(window: Window, width: int = WIDTH, *, moments: bool = True) -> str:
     """The window for a terminal: the state at the beginning, the drawing, and the free operations.
 
     Without `moments` it names no time, for a reader who has not seen the history's clock.

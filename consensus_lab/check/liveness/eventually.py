@@ -25,9 +25,9 @@ from consensus_lab.check.liveness.quotient import Freezer, Quotient
 from consensus_lab.kernel import Cast, Invariant, View
 from consensus_lab.kernel.invariant import Unseen
 
-SELDOM = 200
+CLOCK_INTERVAL = 200
 """States expanded before the search looks at the clock again."""
-SMALLEST = 2_000
+FIRST_CYCLE_SEARCH = 2_000
 """Cycles are looked for when there are this many states, and then whenever there are twice as many."""
 
 
@@ -127,14 +127,14 @@ class LivenessSearch(LimitedSearch):
             self._look_for_loops()
 
     def _explore(self) -> None:
-        look_at = SMALLEST
+        look_at = FIRST_CYCLE_SEARCH
         needed = 0.0  # seconds that a look for cycles takes for each state: there is one more after the limit
         while self.graph.frontier and self.found is None:
             self._expand()
             if self.graph.frontier and self.budget.out_of_time(self._begun, needed * len(self.graph.successors)):
                 self.stopped = self.budget.time_limit
                 return
-            if len(self.graph.successors) % SELDOM == 0 and self._spent():
+            if len(self.graph.successors) % CLOCK_INTERVAL == 0 and self._spent():
                 return
             if len(self.graph.successors) == look_at:
                 look_at *= 2

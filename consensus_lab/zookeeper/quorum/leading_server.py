@@ -15,7 +15,7 @@ from consensus_lab.protocols.zab.messages import REQUEST
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.processors.audit import Audit
-from consensus_lab.zookeeper.core.processors.prep import Ensemble, PrepRequestProcessor
+from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor, Reconfigurer
 from consensus_lab.zookeeper.core.requests import Request, decode_request
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.session_opening import Admit
@@ -46,7 +46,7 @@ class LeadingServer(Server):
         epoch: int,
         admit: Admit,
         audit: Audit | None = None,
-        ensemble: Ensemble | None = None,
+        ensemble: Reconfigurer | None = None,
     ) -> None:
         super().__init__(database, settings, now, admit, audit)
         self.judge_changes(ensemble)
@@ -58,7 +58,7 @@ class LeadingServer(Server):
         tracker = LeaderSessionTracker if self.settings.local_sessions else SessionTracker
         return tracker(self.settings.tick_time, self.settings.server_id, now.elapsed)
 
-    def judge_changes(self, ensemble: Ensemble | None) -> None:
+    def judge_changes(self, ensemble: Reconfigurer | None) -> None:
         """Let `ensemble` validate requests to reconfigure. With None they are all refused."""
         assert isinstance(self._chain.prep, PrepRequestProcessor)
         self._chain.prep.ensemble = ensemble

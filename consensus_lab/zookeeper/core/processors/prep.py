@@ -64,7 +64,7 @@ class FirstProcessor(Protocol):
     def process(self, request: Request) -> None: ...
 
 
-class Ensemble(Protocol):
+class Reconfigurer(Protocol):
     """Judges requests to change an ensemble. `latest` is the last configuration that was accepted."""
 
     latest: Any
@@ -90,7 +90,7 @@ class PrepRequestProcessor:
         self.changes = changes
         self._sessions = sessions
         self._next = next_processor
-        self.ensemble: Ensemble | None = None
+        self.ensemble: Reconfigurer | None = None
 
     def process(self, request: Request) -> None:
         self.zxid += 1

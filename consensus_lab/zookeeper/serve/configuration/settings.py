@@ -148,7 +148,7 @@ class Settings:
     audit: bool = setting("zookeeper.audit.enable", FLAG, False)
     pause_monitor: bool = setting("jvm.pause.monitor", FLAG, False)
     pause_interval: int = setting("jvm.pause.sleep.time.ms", number(1), 500)
-    pause_told: int = setting("jvm.pause.info-threshold.ms", number(0, MOST_LONG), 1000)
+    pause_logged: int = setting("jvm.pause.info-threshold.ms", number(0, MOST_LONG), 1000)
     pause_warned: int = setting("jvm.pause.warn-threshold.ms", number(0, MOST_LONG), 10_000)
     metrics_class: str = setting("metricsProvider.className", METRICS, DEFAULT_METRICS)
     metrics_address: str = setting("metricsProvider.httpHost", ADDRESS, "0.0.0.0")

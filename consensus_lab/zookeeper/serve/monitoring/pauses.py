@@ -20,7 +20,7 @@ class PauseMonitor:
 
     def __init__(self, settings: Settings, metrics: Metrics) -> None:
         self._interval = settings.pause_interval / 1000
-        self._told, self._warned = settings.pause_told, settings.pause_warned
+        self._told, self._warned = settings.pause_logged, settings.pause_warned
         self._pauses = metrics.summaries["jvm_pause_time_ms"]
         self._loop = asyncio.get_running_loop()
         self._next: asyncio.TimerHandle | None = None
