@@ -152,7 +152,7 @@ def _made_by() -> tuple[str, dict[str, Any]]:
         maker: Any = frame.f_globals.get("cast")
         if getattr(maker, "__code__", None) is frame.f_code and "__file__" in frame.f_globals:
             given = {name: frame.f_locals.get(name) for name in _parameters_of(maker)}
-            return str(frame.f_globals["__file__"]), told(maker, given)
+            return str(frame.f_globals["__file__"]), non_defaults(maker, given)
         frame = frame.f_back
     return "", {}
 
@@ -170,7 +170,7 @@ def numbered(role: str, letter: str, count: int, least: int = 1) -> tuple[Addres
     return tuple(f"{letter}{number}" for number in range(1, count + 1))
 
 
-def told(maker: Callable[..., Cast], given: Mapping[str, Any]) -> dict[str, Any]:
+def non_defaults(maker: Callable[..., Cast], given: Mapping[str, Any]) -> dict[str, Any]:
     """The arguments given to `maker` that differ from its defaults. They are enough to make the same cast again."""
     usual = _parameters_of(maker)
     return {name: given[name] for name in usual if given[name] != usual[name].default}

@@ -1,7 +1,7 @@
 """A trace: the steps of a run, and their text, one line for each step.
 
 The text is for people and for diffs. It contains no classes, so it can be replayed after the code has changed: `read`
-returns `Line`s, and `sim.pickers.Replay` looks for the choice whose text fits best. If a message was edited, its name
+returns lines, and `sim.pickers.Replay` looks for the choice whose text fits best. If a message was edited, its name
 is enough.
 """
 
@@ -117,7 +117,7 @@ class Header:
         yield ""
 
 
-class Line(NamedTuple):
+class StepLine(NamedTuple):
     """One step as read from a file: its line number, its time, its choice, and its effects."""
 
     number: int
@@ -131,7 +131,7 @@ class Record:
     """A trace file as read: the header, the lines, and the captions before each line."""
 
     header: Header
-    lines: tuple[Line, ...]
+    lines: tuple[StepLine, ...]
     captions: dict[int, list[str]] = field(default_factory=dict)
 
 
@@ -163,7 +163,7 @@ def read(text: str) -> Record:
     steps = next((at for at, (_, line) in enumerate(numbered) if at >= begin and _is_step(line)), len(numbered))
     header_lines = [(number, line) for number, line in numbered[begin:steps] if line.strip()]
     header = read_header(header_lines or numbered[steps : steps + 1])
-    lines: list[Line] = []
+    lines: list[StepLine] = []
     captions: dict[int, list[str]] = {}
     for number, line in numbered[steps:]:
         if line.startswith("#"):
@@ -178,7 +178,7 @@ def _is_step(line: str) -> bool:
     return bool(line.strip()) and key_of(line) is None
 
 
-def _read_step(number: int, line: str) -> Line:
+def _read_step(number: int, line: str) -> StepLine:
     found = STEP.fullmatch(line.rstrip()) or TYPED_STEP.fullmatch(plain(line))
     if found is None:
         expected = "'SECONDS  CHOICE  | OUTCOME', such as '0.001000  fire p1 Overdue'"
@@ -187,7 +187,7 @@ def _read_step(number: int, line: str) -> Line:
     now = int(whole) * MICROSECOND + int(fraction.ljust(6, "0"))
     outcome = found["outcome"] or ""
     has_note = NOTE.search(outcome)  # a note is free text, with any sign
-    return Line(number, now, plain_if_edited(found["choice"]), outcome if has_note else plain_if_edited(outcome))
+    return StepLine(number, now, plain_if_edited(found["choice"]), outcome if has_note else plain_if_edited(outcome))
 
 
 def read_header(numbered: Iterable[tuple[int, str]]) -> Header:

@@ -95,7 +95,7 @@ class _Run:
             if self._inbox:
                 outcome = self.client.tell(self._inbox.popleft())
                 self._inbox += [*outcome.aside, *(slept for slept, _ in outcome.sleeps)]
-                self._send(outcome.said)
+                self._send(outcome.sent)
         return self.client.ended or "waits"
 
     def _send(self, requests: Iterable[Any]) -> None:
@@ -112,4 +112,4 @@ class _Run:
             self._serve(ME, request)
 
     def _serve(self, client: str, request: Any) -> None:
-        self._inbox += [word for to, word in self.server.tell(Received(client, request)).said if to == ME]
+        self._inbox += [word for to, word in self.server.tell(Received(client, request)).sent if to == ME]

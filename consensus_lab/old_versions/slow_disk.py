@@ -30,7 +30,7 @@ class SlowDisk(LiveServer):
 
     def ask(self, client: str, word: Any) -> list[str]:
         """A client sends a request. Returns the answers that the server sends at once."""
-        return [f"{to}: {word}" for to, word in self.tell(Received(client, word)).said]
+        return [f"{to}: {word}" for to, word in self.tell(Received(client, word)).sent]
 
 
 def told(part: type, steps: tuple[Any, ...]) -> list[list[str]]:

@@ -23,6 +23,7 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import SHIPPED, YES_OR_NO, protocol_reference, unquoted
 from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.installed import PROTOCOLS, offered
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import Vocabulary, vocabulary
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, read_given, with_stand_ins
@@ -125,7 +126,7 @@ def _is_message(kind: type) -> bool:
 def make_cast(name: str, parameters: Iterable[tuple[str, str]]) -> Cast:
     """Cast a protocol from words such as ``participants=3``. Raises BadCast for a parameter that does not fit."""
     make = protocol(name).cast
-    known = inspect.signature(make).parameters
+    known = signature_of(make).parameters
     values: dict[str, Any] = {}
     alone: dict[str, str] = {}
     for word, text in parameters:
@@ -156,7 +157,7 @@ def _made(name: str, make: Any, values: dict[str, Any]) -> Cast:
         raise BadCast(f"the cast of {name}: {error}") from None
     if not isinstance(cast, Cast):
         raise BadCast(f"the function 'cast' of {name} must return a Cast, not {type(cast).__name__}")
-    known = inspect.signature(make).parameters
+    known = signature_of(make).parameters
     untold = {word: value for word, value in values.items() if word not in cast.parameters}
     untold = {word: value for word, value in untold.items() if value != known[word].default}
     return replace(cast, parameters={**cast.parameters, **untold}) if untold else cast
@@ -214,7 +215,7 @@ COUNTED = ("servers", "participants")
 def with_nodes(cast: Cast, count: int) -> Cast:
     """The same cast with another number of servers or participants. Raises BadCast if that is impossible."""
     make = protocol(protocol_reference(cast)).cast
-    word = next((word for word in COUNTED if word in inspect.signature(make).parameters), None)
+    word = next((word for word in COUNTED if word in signature_of(make).parameters), None)
     if word is None:
         raise BadCast(f"the cast of {cast.protocol} has no number of {' or '.join(COUNTED)}")
     try:

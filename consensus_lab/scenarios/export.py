@@ -9,7 +9,7 @@ from typing import Any
 
 from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.trace import MICROSECOND, BadText, Header, Line, Record
+from consensus_lab.kernel.trace import MICROSECOND, BadText, Header, Record, StepLine
 from consensus_lab.kernel.typed_text import newer
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
@@ -62,7 +62,7 @@ def read_export(text: str) -> Record:
             raise BadText(newer("trace", whole["version"], VERSION))
         frames = whole["frames"]
         lines = [
-            Line(number, round(frame["time"] * MICROSECOND), frame["choice"], frame["outcome"])
+            StepLine(number, round(frame["time"] * MICROSECOND), frame["choice"], frame["outcome"])
             for number, frame in enumerate(frames, 1)
         ]
         captions = {index: list(frame["captions"]) for index, frame in enumerate(frames) if frame["captions"]}

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.cast import unquoted
-from consensus_lab.kernel.trace import BadText, Line, Record, read
+from consensus_lab.kernel.trace import BadText, Record, StepLine, read
 from consensus_lab.kernel.typed_text import version_in
 from consensus_lab.scenarios.catalogue import make_cast, words_of
 from consensus_lab.scenarios.export import JSON_FORMAT, read_export
@@ -36,7 +36,7 @@ class Replayed:
     start: World
     trace: WorldTrace
     diverged: str | None  # why it could not be repeated to its end
-    changed: Line | None  # the first line that now has another result
+    changed: StepLine | None  # the first line that now has another result
 
     def violations(self) -> Iterator[Violation]:
         """The violated invariants at the start and after each step."""
@@ -100,7 +100,7 @@ def replay(record: Record, cast: Cast) -> Replayed:
     return Replayed(record, start, WorldTrace(steps), diverged, _first_changed(record, steps))
 
 
-def _first_changed(record: Record, steps: list[WorldStep]) -> Line | None:
+def _first_changed(record: Record, steps: list[WorldStep]) -> StepLine | None:
     return next((line for line, step in zip(record.lines, steps, strict=False) if change_in(line, step)), None)
 
 
@@ -136,7 +136,7 @@ def beginning(target: str) -> str:
         raise BadInput(f"cannot read {target}: {error.strerror}") from None
 
 
-def change_in(line: Line, step: WorldStep) -> str | None:
+def change_in(line: StepLine, step: WorldStep) -> str | None:
     """The line, and what happens now instead. None if they are the same."""
     where = f"from line {line.number} on it differs from the record: there it was"
     if differs(line, step):
@@ -146,7 +146,7 @@ def change_in(line: Line, step: WorldStep) -> str | None:
     return None
 
 
-def differs(line: Line, step: WorldStep) -> bool:
+def differs(line: StepLine, step: WorldStep) -> bool:
     """Whether the step differs from the line. A line may contain only the name of a message."""
     taken = str(step.choice)
     return line.choice != taken and not taken.startswith(f"{line.choice}(")

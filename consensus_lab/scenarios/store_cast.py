@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.check.linearizability import MODELS, with_service
 from consensus_lab.kernel import Cast, Links, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.replicated_log.store import FOR_BOTH, Add, Get, OnLog, Put
 
 NAME = "key-value-store"
@@ -34,7 +34,7 @@ def cast(
 
     With `reads`, only the first request is a write. Raises ValueError for classes or numbers that do not fit.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     if server is None or not issubclass(server, OnLog):
         raise ValueError("server must be a subclass of OnLog, as in 'class Store(OnLog)'")
     if log is None:

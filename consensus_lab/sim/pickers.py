@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from consensus_lab.kernel.notation import Vocabulary
-from consensus_lab.kernel.trace import Line
+from consensus_lab.kernel.trace import StepLine
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.moves import Deliver, Fire, Sync, delivery, every_move, firing, syncing
 from consensus_lab.sim.reading import BadChoice, read_choice
@@ -134,7 +134,7 @@ class Human:
 class Diverged(ValueError):
     """A replay that no longer fits. The message names the line, the reason, and what was possible instead."""
 
-    def __init__(self, line: Line, reason: str) -> None:
+    def __init__(self, line: StepLine, reason: str) -> None:
         super().__init__(f"line {line.number}: the replay diverges: {reason}")
         self.line = line
 
@@ -146,7 +146,7 @@ class Replay:
     `words` are the messages that a client may have submitted beyond those of the cast.
     """
 
-    lines: Sequence[Line]
+    lines: Sequence[StepLine]
     words: Vocabulary | None = None
 
     def pick(self, world: World) -> Pick | None:

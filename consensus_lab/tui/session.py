@@ -13,7 +13,7 @@ from itertools import islice
 
 from consensus_lab.board.deck import Telling
 from consensus_lab.kernel import Cost, Violation
-from consensus_lab.kernel.trace import Line
+from consensus_lab.kernel.trace import StepLine
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name, with_the_start
@@ -59,7 +59,7 @@ class Session:
         self.votes: dict[int, Votes] = {}  # on those that were asked
         self.telling = Telling(captions=self.captions)  # what the board is told of the story
         self.source = ""  # the opened scenario or file
-        self.recorded: Sequence[Line] = ()  # the lines of a trace, to which its steps are compared
+        self.recorded: Sequence[StepLine] = ()  # the lines of a trace, to which its steps are compared
         self.change: tuple[int, str] | None = None  # the first step that is not as recorded, and how it differs
         self.failure = failure  # why the script, or the trace, could not be followed to its end
         self._script: Iterator[WorldStep] | None = in_time(script)

@@ -28,7 +28,7 @@ def test_the_queue_of_lesson_07_has_the_cversion_that_a_client_sees():
     server = LiveServer(("c1",), ("/queue",), exact=True)
 
     def answer(request):
-        return server.tell(Received("c1", request)).said[0][1].value
+        return server.tell(Received("c1", request)).sent[0][1].value
 
     made = [answer(Create("/queue/n-", CreateMode.PERSISTENT_SEQUENTIAL)) for _ in range(7)]
     for path in made[:5]:

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.trace import Header, Line, read
+from consensus_lab.kernel.trace import Header, StepLine, read
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.sim import Choice, Deliver, Drop, Fire, Pick, Submit, Sync, World, WorldTrace
 from consensus_lab.sim.conditions import CALM, STORMY, Conditions
@@ -21,7 +21,7 @@ def as_text(trace: WorldTrace) -> str:
     return trace.text(HEADER)
 
 
-def lines_of(trace: WorldTrace) -> tuple[Line, ...]:
+def lines_of(trace: WorldTrace) -> tuple[StepLine, ...]:
     return read(as_text(trace)).lines
 
 

@@ -171,7 +171,7 @@ def _heading(violation: Violation) -> str:
     return "\n".join([claim, witness.lstrip("\n")]) if columns(claim) <= WIDTH < columns(whole) else whole
 
 
-def told_run(cast: Cast, trail: Sequence[Pick], sentence: str) -> Finding:
+def finding_of_run(cast: Cast, trail: Sequence[Pick], sentence: str) -> Finding:
     """A run that has failed in some other way than by a claim, as it was. The sentence says how."""
     steps = steps_of(Player(cast).exactly(trail))
     return Finding(0, (), sentence, len(trail), Story(cast, WorldTrace(steps), sentence, way="The run", found_by="run"))

@@ -20,7 +20,7 @@ from consensus_lab.check.engine.repeated_steps import NotDeterministic
 from consensus_lab.check.engine.search import uncollected
 from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.phases import Costs
-from consensus_lab.check.fuzz.report import Finding, investigate, more_failures, told_run
+from consensus_lab.check.fuzz.report import Finding, finding_of_run, investigate, more_failures
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, plan_of
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement
@@ -157,7 +157,7 @@ def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refu
     """Raise with this sentence, and the run as it was."""
     __tracebackhide__ = True
     with GUARDS.get().resting():
-        raise kind(_message_of(told_run(cast, trail, sentence))) from None
+        raise kind(_message_of(finding_of_run(cast, trail, sentence))) from None
 
 
 def _refute_unwritten(failure: RuleFailed) -> None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, Cast, Process, View
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.service import ANSWERED, Asked, Service, Waiting
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.atomic_commit.invariants import INVARIANTS, preparation, usefulness
@@ -52,7 +52,7 @@ def cast(
 
     Without `disks` the promise PREPARED is not judged. `punctual` adds USEFUL, for runs in which nothing is late.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     names = numbered("servers", "s", servers, least=2)
     refuse_unless(set(unwilling) <= set(names), f"unwilling must name some of {', '.join(names)}, as in s2+s3")
     refuse_unless(server is not None, "it has no server of its own: name your file or class, as in exercise.py:Server")

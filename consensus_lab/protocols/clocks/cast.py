@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Links
-from consensus_lab.kernel.cast import refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.clocks.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.clocks.messages import Deposit, Double
 from consensus_lab.protocols.clocks.ordered import OrderedReplica
@@ -20,7 +20,7 @@ def cast(*, variant: str = "by-stamp", replica: type[Replica] | None = None) -> 
 
     `replica` replaces the library's class. Raises ValueError for another word.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(variant in VARIANTS, f"variant must be one of {', '.join(VARIANTS)}, not {variant}")
     kind = replica or VARIANTS[variant]
     processes = {me: kind(frozenset(REPLICAS) - {me}) for me in REPLICAS}

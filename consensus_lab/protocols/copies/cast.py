@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.cast import refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.copies.available import AvailableCopy
 from consensus_lab.protocols.copies.consistent import ConsistentCopy
 from consensus_lab.protocols.copies.copy import Copy
@@ -20,7 +20,7 @@ def cast(*, prefer: str = "consistency", copy: type[Copy] | None = None) -> Cast
     Copies that prefer availability claim nothing about single reads, only that they are the same in the end. `copy`
     replaces the library's class. Raises ValueError for another word.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(prefer in KINDS, f"prefer must be one of {', '.join(KINDS)}, not {prefer}")
     kind = copy or KINDS[prefer]
     left, right = COPIES

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 
 from consensus_lab.kernel import Address, Cast, Links, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum, Weighted
 from consensus_lab.protocols.election.invariants import INVARIANTS, everyone_agrees
 from consensus_lab.protocols.election.messages import UNTRUSTED, Zxid
@@ -36,7 +36,7 @@ def cast(
     """
     zxids, epochs, accepted, weights, groups = map(tuple, (zxids, epochs, accepted, weights, groups))
     observers = tuple(sorted(set(observers)))
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     addresses = numbered("servers", "n", servers)
     logged = [_zxid(text) for text in per_server("zxids", zxids, servers, "0.0")]
     current = numbers("epochs", epochs, [max(0, zxid.epoch) for zxid in logged])

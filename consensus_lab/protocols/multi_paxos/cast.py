@@ -7,7 +7,7 @@ from itertools import cycle
 from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address, Cast, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.multi_paxos.client import Client
 from consensus_lab.protocols.multi_paxos.invariants import EVENTUALLY, INVARIANTS
@@ -42,7 +42,7 @@ def cast(
     `primary_order` the cast also claims what ZAB claims. `server` and `client` replace the classes of the roles. Raises
     ValueError for numbers or words that are not allowed.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(reads in READS, f"reads must be one of {', '.join(READS)}, not {reads}")
     refuse_unless(snapshot_every >= 0, f"snapshot_every must be 0 (never) or more slots, not {snapshot_every}")
     unknown = [wish for wish in wishes if wish not in WISHES]

@@ -8,7 +8,7 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Cost, Process, Recurrence
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.process import is_configuration
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.paxos.acceptor import Acceptor
@@ -58,7 +58,7 @@ def cast(
     are allowed, to show what goes wrong. With `foresight`, acceptors predict their answers. `proposer`, `acceptor` and
     `learner` replace the classes of the roles. Raises ValueError for numbers or words that are not allowed.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(learning in LEARNING, f"learning must be one of {', '.join(LEARNING)}, not {learning}")
     refuse_unless(retry in RETRY, f"retry must be one of {', '.join(RETRY)}, not {retry}")
     refuse_unless(bool(values), "values must name at least one value")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.cast import told
+from consensus_lab.kernel.cast import non_defaults
 from consensus_lab.protocols.ping.caller import Caller
 from consensus_lab.protocols.ping.invariants import EVENTUALLY, INVARIANTS, SERVER
 from consensus_lab.protocols.ping.messages import Book
@@ -17,7 +17,7 @@ def cast(*, seat: str = "A1", caller: type[Caller] | None = None, server: type[S
 
     `caller` and `server` replace the library's classes.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     processes = {"caller": (caller or Caller)(SERVER), SERVER: (server or Server)(SEATS)}
     requests = (("caller", Book(seat)),)
     return Cast("ping", processes, requests, INVARIANTS, parameters=parameters, eventually=EVENTUALLY)

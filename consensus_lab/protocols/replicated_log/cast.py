@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, Cast, Links, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.replicated_log.application import server_of
 from consensus_lab.protocols.replicated_log.client import Client, NewCommand
 from consensus_lab.protocols.replicated_log.invariants import EVENTUALLY, INVARIANTS
@@ -30,7 +30,7 @@ def cast(
     gets `Compact` after every so many entries, s2 after one more, and so on, so that their snapshots differ.
     Raises ValueError for numbers that are not allowed.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     names, users = numbered("servers", "s", servers, least=2), numbered("clients", "c", clients, least=0)
     refuse_unless(clients <= len(LETTERS), f"clients must be 0 to {len(LETTERS)}, not {clients}")
     refuse_unless(0 <= commands <= 100, f"commands must be 0 to 100 for each client, not {commands}")

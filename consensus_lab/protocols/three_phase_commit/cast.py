@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Cast, Process
-from consensus_lab.kernel.cast import refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.commitment import voters_named
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.course import CautiousCoordinator
@@ -54,7 +54,7 @@ def cast(
     address, or if there are no participants.
     """
     unwilling = tuple(sorted(set(unwilling)))
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(variant in VARIANTS, f"variant must be one of {', '.join(VARIANTS)}, not {variant}")
     addresses = voters_named(participants, unwilling)
     played = Variant(coordinator or VARIANTS[variant].coordinator, participant or VARIANTS[variant].participant)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Links, Process
-from consensus_lab.kernel.cast import refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.transactions.messages import Transact
@@ -25,7 +25,7 @@ def cast(
     The claims are the same at every `level`, so a search shows what a weaker level lets through. `store` and `client`
     replace the library's classes. Raises ValueError for another word.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(level in LEVELS, f"level must be one of {', '.join(LEVELS)}, not {level}")
     refuse_unless(work in PROGRAMS, f"work must be one of {', '.join(PROGRAMS)}, not {work}")
     writes, reads = PROGRAMS[work]

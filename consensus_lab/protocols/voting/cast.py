@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.voting.acceptors import Acceptor, AcceptsEvery, AcceptsHigher
 from consensus_lab.protocols.voting.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.voting.messages import Propose
@@ -20,7 +20,7 @@ def cast(
 
     `acceptor` replaces the library's class. Raises ValueError for numbers or words that are not allowed.
     """
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     refuse_unless(variant in VARIANTS, f"variant must be one of {', '.join(VARIANTS)}, not {variant}")
     asking, voting = numbered("proposers", "p", proposers), numbered("acceptors", "a", acceptors)
     processes: dict[str, Process] = {me: Proposer(ballot, frozenset(voting)) for ballot, me in enumerate(asking, 1)}

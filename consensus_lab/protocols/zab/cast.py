@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Links, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.election.cast import numbers, per_server, quorum_of
 from consensus_lab.protocols.zab.application import (
@@ -77,7 +77,7 @@ def cast(
     """
     logs, epochs, accepted, weights, groups = map(tuple, (logs, epochs, accepted, weights, groups))
     observers = tuple(sorted(set(observers)))
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     addresses = numbered("servers", "n", servers)
     _check_wishes(application, writes)
     limits = (init_limit, sync_limit, window, from_disk, counter_limit)

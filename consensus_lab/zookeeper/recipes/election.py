@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any
 
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.zookeeper.client import KazooState, Watcher, ZooKeeper, enter, leave
 from consensus_lab.zookeeper.recipes.locks import Lock
 
@@ -43,7 +44,7 @@ def _refuse_misfit(lead: Callable[..., object], args: tuple[Any, ...], kwargs: d
     """Fail now, and not days later, when this client is elected."""
     try:
         with suppress(ValueError):  # Python does not know its parameters
-            inspect.signature(lead).bind(None, *args, **kwargs)
+            signature_of(lead).bind(None, *args, **kwargs)
     except TypeError:
         raise TypeError(HOW_TO_LEAD) from None
 

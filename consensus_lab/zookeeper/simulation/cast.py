@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Links, Process
-from consensus_lab.kernel.cast import numbered, refuse_unless, told
+from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
 from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
@@ -73,7 +73,7 @@ def cast(
     by `Call` commands. Raises ValueError for parameters that do not fit.
     """
     nodes = tuple(nodes)
-    parameters = told(cast, locals())
+    parameters = non_defaults(cast, locals())
     nodes = nodes or (() if caller else declared(recipe, "NODES", ()))
     store = store or declared(recipe, "STORE", "")
     store = store or ("fenced" if store_kind else "")

@@ -203,7 +203,7 @@ class ZooKeeperClient(Process):
             ctx.decide(Ended(self.view.ended))
 
     def _act(self, outcome: Outcome, ctx: Context) -> None:
-        for request in outcome.said:
+        for request in outcome.sent:
             ctx.send(self.server, request)
         for answer in outcome.answers:
             ctx.send(CLIENT, answer)

@@ -12,7 +12,7 @@ from consensus_lab.zookeeper.simulation.messages import Slept, Turn, Write
 class Outcome(NamedTuple):
     """The reaction of a client to a message."""
 
-    said: tuple[Any, ...]  # to the server, in order
+    sent: tuple[Any, ...]  # to the server, in order
     answers: tuple[Any, ...]  # answers to commands from the screen or a story
     sleeps: tuple[tuple[Slept, float], ...]
     aside: tuple[Turn | Write, ...]  # to itself, and to the store

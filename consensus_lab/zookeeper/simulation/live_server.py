@@ -61,7 +61,7 @@ class ServerOutcome(NamedTuple):
     """The messages of the server, and the records that must be on its disk before."""
 
     records: tuple[Logged | Saved, ...]
-    said: tuple[tuple[Address, Any], ...]
+    sent: tuple[tuple[Address, Any], ...]
     events: int = 0  # sent to watchers so far; not part of the state, so that a search does not tell runs apart by it
 
 

@@ -191,5 +191,5 @@ class ZooKeeperServer(Process):
                 ctx.force(record)
         if self.detail.slow_sync and (writes := sum(isinstance(record, Logged) for record in outcome.records)):
             ctx.send(ctx.me, OnDisk(writes))
-        for to, reply in outcome.said:
+        for to, reply in outcome.sent:
             ctx.send(to, reply, eager=self.detail.slow_sync)  # then the server itself holds back what needs the disk

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.check.fuzz import Campaign, Failure, Finding, investigate, menu_of
 from consensus_lab.check.fuzz.replay import Player
-from consensus_lab.check.fuzz.report import more_failures, told_run
+from consensus_lab.check.fuzz.report import finding_of_run, more_failures
 from consensus_lab.check.linearizability import MODELS, with_service
 from consensus_lab.kernel import Cast, Context, Links, Process, Recovered, Start, message, upon
 from consensus_lab.kernel.client import Call, Reply, Request
@@ -188,7 +188,7 @@ def calls(count: int) -> list[Pick]:
 
 
 def test_a_run_that_is_too_long_loses_its_middle() -> None:
-    report = read(told_run(counters(Counter), calls(30), "It costs too much."))
+    report = read(finding_of_run(counters(Counter), calls(30), "It costs too much."))
     assert report.startswith("It costs too much.\n")
     assert "lines are left out in between; the trace has every step" in report
     assert "120. c1 hears from s1: add(x, 1) -> 30" in report
@@ -199,7 +199,7 @@ def test_a_run_that_is_too_long_keeps_its_faults_and_what_is_disputed(monkeypatc
     monkeypatch.setattr(type(cast.service), "disputed", lambda self, view: [Request("c1", 7, Add("x", 1))])
     picks = calls(30)
     picks[40:40] = [Pick(Crash("s2"))]
-    report = read(told_run(cast, picks, "It costs too much."))
+    report = read(finding_of_run(cast, picks, "It costs too much."))
     assert "26. s1 gets c1's" in report
     assert "30. s1 gets c1's" not in report
     assert "41. ✗ s2 crashes" in report

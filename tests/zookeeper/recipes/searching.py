@@ -37,7 +37,7 @@ class UnluckyClient(LiveClient):
 
     def tell(self, word: Any) -> Any:
         outcome = super().tell(word)
-        if self.loses == "request" and not isinstance(word, Lose) and outcome.said and self.cnxn.pending_queue:
+        if self.loses == "request" and not isinstance(word, Lose) and outcome.sent and self.cnxn.pending_queue:
             heard = list(self.heard)
             self._fail()
             retried = super().tell(Lose(""))

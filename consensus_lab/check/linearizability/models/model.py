@@ -13,6 +13,7 @@ from functools import cache
 from typing import Any, ClassVar
 
 from consensus_lab.check.linearizability.history import Operation
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 
@@ -103,6 +104,6 @@ def refuse_changing(value: Any, name: str) -> None:
 
 
 def _written(method: Any) -> str:
-    _, _, _, *arguments = inspect.signature(method).parameters.values()
+    _, _, _, *arguments = signature_of(method).parameters.values()
     texts = [a.name if a.default is a.empty else f"{a.name}={a.default!r}" for a in arguments]
     return f"{method.__name__}({', '.join(texts)})"

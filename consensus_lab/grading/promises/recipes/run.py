@@ -301,7 +301,7 @@ class Run:
         outcome = self.server.tell(Received(client, word))
         if outcome.records:
             self._look(self.latest.get(client))
-        for to, reply in outcome.said:
+        for to, reply in outcome.sent:
             if to in self.clients and to != deaf:
                 self._tell(to, reply)
 
@@ -321,12 +321,12 @@ class Run:
     def _tell(self, name: str, word: Any) -> None:
         client, call = self.clients[name], self.latest.get(name)
         outcome = client.tell(word)
-        self.requests[name] += outcome.said
+        self.requests[name] += outcome.sent
         self._timers[name] += [*outcome.aside, *(slept for slept, _ in outcome.sleeps)]
         self._naps[name] = 0
         if call is not None and not call.ended:
             call.notes = client.caller.notes
-            call.requests += sum(not isinstance(request, OF_THE_LIBRARY) for request in outcome.said)
+            call.requests += sum(not isinstance(request, OF_THE_LIBRARY) for request in outcome.sent)
             if client.ended:
                 call.ended, call.result, call.error = True, client.result, client.error
                 self.news.append(call)

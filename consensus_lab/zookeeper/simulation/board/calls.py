@@ -43,7 +43,7 @@ def calls_in(moments: Iterable[Moment]) -> list[Call]:
             record = next((each for each in moment.outcome.records if isinstance(each, Logged)), None)
             calls.append(Call(place, client, word, record))
             unanswered.setdefault(client, []).append(calls[-1])
-        for to, message in moment.outcome.said:
+        for to, message in moment.outcome.sent:
             if isinstance(message, Reply | Refused | Connected) and unanswered.get(to):
                 call = unanswered[to].pop(0)
                 call.answer, call.answered_at = message, place

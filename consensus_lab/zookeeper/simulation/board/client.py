@@ -71,7 +71,7 @@ def _finished(moment: Moment) -> Iterator[Chip]:
         is_missing = pending[0].startswith("exists") and getattr(moment.word, "error", "") == "NONODE"
         failed = isinstance(moment.word, Refused) and not is_missing
         yield Chip(f"✗ {_call(pending[0])}", "red", "solid") if failed else Chip(_call(pending[0]), "green", "solid")
-    elif moment.after.state is not moment.before.state or any(isinstance(w, Connect) for w in moment.outcome.said):
+    elif moment.after.state is not moment.before.state or any(isinstance(w, Connect) for w in moment.outcome.sent):
         yield from (Chip(f"✗ {_call(call)}", "red", "solid") for call in pending)
 
 

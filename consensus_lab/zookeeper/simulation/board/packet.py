@@ -41,7 +41,7 @@ def packet_board(view: View) -> Board:
     """Pings are left out: they would soon hide every other packet."""
     name = busiest(view)
     for moment in reversed(past(view, name, LONG_AGO)):
-        sent, xid = [word for word in moment.outcome.said if not isinstance(word, m.Ping)], moment.outcome.xid
+        sent, xid = [word for word in moment.outcome.sent if not isinstance(word, m.Ping)], moment.outcome.xid
         if packet := _request(name, sent[-1], xid) if sent else _heard(name, moment, xid):
             return Board({}, packet)
     return Board({}, Bytes(tr("{node} has no recent packet, apart from pings.", node=name), ()))

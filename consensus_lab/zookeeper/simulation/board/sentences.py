@@ -117,7 +117,7 @@ def _of_server(moments: list[Moment]) -> Iterator[str]:
         if isinstance(word, m.Auth | m.SetWatches):
             yield word.arrival(name, SERVER)
     if woken := in_order(
-        to for moment in moments for to, message in moment.outcome.said if isinstance(message, m.Event)
+        to for moment in moments for to, message in moment.outcome.sent if isinstance(message, m.Event)
     ):
         yield tr("ZooKeeper wakes {who}", who=woken)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):

@@ -92,7 +92,7 @@ def _belief(view: View, name: Address) -> Bar:
 
 def _misses_pong(view: View, name: Address) -> bool:
     for moment in reversed(past(view, name)):
-        if Ping() in moment.outcome.said:
+        if Ping() in moment.outcome.sent:
             return True
         if isinstance(moment.word, Pong | Reply | Refused | Event | Connected):
             break

@@ -80,7 +80,7 @@ def _writes(view: View) -> Iterator[tuple[str, Item]]:
         if isinstance(call.request, Create | Delete | SetData):
             data = f" {quoted(call.request.data)}" if isinstance(call.request, SetData) else ""
             text = f"{type(call.request).__name__} {call.request.path}{data}"
-            fired = any(isinstance(message, Event) for _, message in moments[call.answered_at].outcome.said)
+            fired = any(isinstance(message, Event) for _, message in moments[call.answered_at].outcome.sent)
             chip = Chip(text, "amber", "solid", fleeting=True) if fired else Chip(text, "grey", "dashed")
             yield f"{place:03}", Item(chip, tr("fires") if fired else tr("no event"))
 
