@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.check import Falsified, explore
+from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.findings import Finding, NotWritten, overridden_by, rule_that_raised
+from consensus_lab.grading.findings import Finding, NotJudged, NotWritten, overridden_by, rule_that_raised
 from consensus_lab.grading.judged import tally
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.invariant import View
@@ -42,7 +42,7 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
     The student's class is the recipe, or one of the other `parameters`.
 
     Raises Refuted with the shortest run in which two clients are in the same critical section at once, a client waits
-    for ever, a client sets watch after watch, or a recipe fails.
+    for ever, a client sets watch after watch, or a recipe fails. Raises NotJudged if the search reaches its limit.
     """
     __tracebackhide__ = True
     script(clients(recipe, number, **parameters), CALM)  # fails first if something is not written yet
@@ -56,6 +56,8 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         student = next((given for given in parameters.values() if isinstance(given, type)), recipe)
         rule = overridden_by(student) if isinstance(student, type) else student.__name__
         Finding(translated(str(story.ending)), how, searched, Seeded(1), tuple(story.trace), rule=rule).refute()
+    except NotProved as undecided:
+        raise NotJudged(str(undecided)) from None
     tally.update(searches=1)
 
 

@@ -1,11 +1,16 @@
 """The checks of recipes: one call beside another client that the test plays, and all schedules."""
 
+from functools import partial
+
 import pytest
 
+from consensus_lab.check import explore
+from consensus_lab.grading import recipe_checks
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.recipe_checks import clients, every_schedule, same_answers
-from consensus_lab.grading.single_call import Case, Lost, same_results
+from consensus_lab.grading.findings import NotJudged, Refuted
+from consensus_lab.grading.recipe_checks import clients, every_schedule
+from consensus_lab.old_versions.comparing import same_answers
+from consensus_lab.old_versions.single_call import Case, Lost, same_results
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.configuration import Follower
@@ -69,6 +74,15 @@ class Restless(Follower):
 def test_a_recipe_that_sets_watches_and_never_waits_is_refuted_before_any_time_limit(traces):
     with pytest.raises(Refuted, match=r"Restless.newer fails at step \d+: WAITS .* c2 has set 9 watches"):
         every_schedule(Restless, 2)
+
+
+def test_a_search_that_reaches_its_limit_blames_nobody(monkeypatch):
+    async def recipe(zk):
+        await zk.create("/n", sequence=True)
+
+    monkeypatch.setattr(recipe_checks, "explore", partial(explore, states=3))
+    with pytest.raises(NotJudged):
+        every_schedule(recipe, 2)
 
 
 class Unnumbered(PrepRequestProcessor):
