@@ -38,7 +38,7 @@ DIFFERS = (
     "Your test_exercise.py is older than the lesson's, or was changed. The points are those of the lesson's tests, as "
     "with 'consensus-lab grade'. To run a test that you have changed, give it another name."
 )
-NOT_IN_THE_LESSON = "Failed, but the lesson has no such test, so it does not count: {test}: {message}"
+NOT_IN_THE_LESSON = "Tests with points that are not the lesson's have failed, and do not count. 'pytest -rx' shows why."
 IN_THIS_PROCESS = "These tests ran in pytest's own process, so 'consensus-lab grade' may give other points."
 DEBUGS = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 
@@ -153,7 +153,7 @@ class PlainRun:
             self._not_judged(str(call.excinfo.value))
         elif call.excinfo and report.failed and self._is_only_in_copy(item) and item.get_closest_marker("points"):
             report.outcome, report.wasxfail = "skipped", str(call.excinfo.value).partition("\n")[0]
-            self._notes.append(tr(NOT_IN_THE_LESSON, test=item.name, message=report.wasxfail))
+            self._notes.append(tr(NOT_IN_THE_LESSON))
         return report
 
     def _not_judged(self, *reasons: str) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
-from consensus_lab.grading.plain_pytest import DIFFERS, IN_THIS_PROCESS
+from consensus_lab.grading.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
 pytestmark = pytest.mark.long
@@ -44,8 +44,8 @@ def solved(tmp_path: Path) -> Workbook:
 def test_a_folder_of_0_2_0_fails_the_tests_that_its_copy_lacks(tmp_path: Path):
     """Its answers are the solutions of 0.2.0, which pass all tests of their time."""
     folder = Path(shutil.copytree(STORED, tmp_path / "lesson"))
-    report = grade(open_workbook(str(folder)), only="LastingInstance")
-    code, output = plain(folder, "test_exercise.py::TestLastingInstance")
+    report = grade(open_workbook(str(folder)), only="FairBalancer")
+    code, output = plain(folder, "test_exercise.py::TestFairBalancer")
     assert (code, report.status) == (1, "fail")
     assert f"{report.score:g} of {report.max_score:g} in all {DIFFERS}" in output
 
@@ -70,4 +70,5 @@ def test_the_students_own_tests_run_and_earn_nothing(solved: Workbook, debugged:
     code, output = plain(copy.parent, "-k", "SendingCaller or without_points", *debugged)
     assert (code, "2 of 2 in all" in output, IN_THIS_PROCESS in output) == (0, True, bool(debugged))
     assert "PASSED test_exercise.py::test_without_points" in output
-    assert "it does not count: test_with_points: it is a class" in output
+    assert "test_with_points - it is a class" in output
+    assert NOT_IN_THE_LESSON in output
