@@ -11,12 +11,14 @@ import logging
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
+from functools import partial
+from pathlib import Path
 from typing import Any, Protocol
 
 from consensus_lab.kernel.harmless import shortened
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.server import Server
-from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
+from consensus_lab.zookeeper.serve.client_port import ClientPort
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
@@ -53,7 +55,7 @@ class Log(Protocol):
     def stop(self) -> None: ...
 
 
-class Standalone(Statistics):
+class Standalone:
     """A standalone server. `failure` says why it had to stop, if it did."""
 
     mode: str = "standalone"
@@ -65,6 +67,7 @@ class Standalone(Statistics):
         self.settings = config.settings
         self.folder = DataDir(self.settings.snapshot_dir, self.settings.log_dir)
         self.metrics = Metrics(shown=self.settings.metrics_class != NO_METRICS)
+        self.ports: list[ClientPort] = []
         self.failure: ServeError | None = None
         self.ended = asyncio.Event()
         self._endings = AsyncExitStack()
@@ -132,7 +135,7 @@ class Standalone(Statistics):
         LOG.info("purge task: %s", f"every {hours:g} h" if hours else "none, as autopurge.purgeInterval is 0")
 
     def _start_statistics(self) -> None:
-        self.begin_statistics()
+        self.stats = Statistics(self)
         if self.settings.pause_monitor:
             pauses = PauseMonitor(self.settings, self.metrics)
             pauses.start()
@@ -182,7 +185,7 @@ class Standalone(Statistics):
         self._rule = SnapshotRule(self.settings.snap_count, self.settings.snap_size_limit_kb * 1024)
         self.database = recovered.database
         self.service = Service(self._new_core, self.settings, self.metrics, self._submit, self.users)
-        self.service.word = self._word
+        self.service.word = partial(four_letter.answer, self)
         self.observation = Observation(self.metrics, self.service)
         self.observation.watch(self.service.core)
         self._endings.push_async_callback(self._end_requests)
@@ -197,7 +200,6 @@ class Standalone(Statistics):
 
     async def _open_network(self) -> None:
         settings = self.settings
-        self.ports = []
         for port, address, secure in (
             (settings.client_port, settings.client_port_address, False),
             (settings.secure_client_port, settings.secure_client_port_address, True),
@@ -207,7 +209,7 @@ class Standalone(Statistics):
             opened = ClientPort(self.service, secure=secure, keep_alive=settings.keep_alive)
             tls = server_context(self.config) if secure or settings.port_unification else None
             if tls is not None:
-                self.handshakes.watch(tls)
+                self.stats.handshakes.watch(tls)
             backlog = settings.listen_backlog if settings.listen_backlog > 0 else 50
             await opened.listen(address, port, backlog, tls)
             self.ports.append(opened)
@@ -227,7 +229,8 @@ class Standalone(Statistics):
             await self._snapshots.settle()
 
     async def _start_metrics(self) -> None:
-        self.register_gauges()
+        self.stats.register_gauges()
+        self.facts.register()
         if self.settings.admin:
             await self._start_admin_server(self.settings)
         if self.settings.metrics_class == PROMETHEUS:
@@ -278,6 +281,34 @@ class Standalone(Statistics):
     # -- serving ---------------------------------------------------------------------------------------------------
 
     @property
+    def tree(self) -> DataTree:
+        return self.database.tree
+
+    @property
+    def zxid(self) -> int:
+        """The zxid of the last applied transaction."""
+        return self.tree.last_processed_zxid
+
+    @property
+    def client_port(self) -> int:
+        """The port for clients without TLS, or -1."""
+        return next((port.port for port in self.ports if not port.secure), -1)
+
+    @property
+    def secure_port(self) -> int:
+        """The port for clients with TLS, or -1."""
+        return next((port.port for port in self.ports if port.secure), -1)
+
+    @property
+    def last_snapshot(self) -> tuple[int, int]:
+        """The zxid of the newest snapshot, and its time in seconds since the epoch."""
+        return self._snapshots.last
+
+    async def take_snapshot(self) -> tuple[Path, int]:
+        """Take a snapshot now. Returns its path and zxid."""
+        return await self._snapshots.take(self.database)
+
+    @property
     def serving(self) -> bool:
         """Return whether the server serves clients now."""
         return self.service.serving and self.failure is None
@@ -296,7 +327,7 @@ class Standalone(Statistics):
         """Submit transactions to the log. If the log has grown enough, begin a new file and a snapshot."""
         self._commit.submit(records)
         self.observation.submitted(len(records))
-        self.note_digests(records)
+        self.stats.note_digests(records)
         if self._rule.is_due(len(records), sum(map(len, records))):
             self._rule.begin()
             self._commit.roll()
@@ -306,14 +337,11 @@ class Standalone(Statistics):
         if self.failure is None:
             took = self._log.last_sync_ms
             if took > self.settings.fsync_warning:
-                self.slow_syncs += 1
+                self.stats.slow_syncs += 1
                 LOG.warning("fsync-ing the write ahead log took %d ms, for which every write waits", took)
             self.observation.fsynced(count, took)
             self.observation.durable(count, took)
             self.service.durable(count)
-
-    def _word(self, client: Client, word: bytes, rest: bytes) -> bytes | None:
-        return four_letter.answer(self, client, word, rest)
 
     def _broken(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         """Handle an exception that no code awaited. Network errors are harmless; a bug stops the server."""

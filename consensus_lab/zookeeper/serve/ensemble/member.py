@@ -333,11 +333,6 @@ class Member(Standalone):
             "zxid in hexadecimal), and start them again"
         )
 
-    def register_gauges(self) -> None:
-        """Add the gauges of an ensemble, with Apache's names (Leader.java, LeaderZooKeeperServer.java)."""
-        super().register_gauges()
-        self.facts.register()
-
     @property
     def membership(self) -> str:
         return f"membership: \n{self.known.active}"
@@ -364,7 +359,7 @@ class Member(Standalone):
         self.facts.logged(count)
         self.observation.fsynced(count, took)
         if took > self.settings.fsync_warning:
-            self.slow_syncs += 1
+            self.stats.slow_syncs += 1
             LOG.warning("fsync-ing the write ahead log took %d ms, for which every write waits", took)
         if self._rule.is_due(count, size) and self._client_service.role:
             self._rule.begin()

@@ -10,6 +10,7 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
+from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.monitoring.admin_commands import COMMANDS, LINKS, Facts
@@ -76,10 +77,14 @@ class AdminServer:
         if told is None:
             raise Refused(401, "Auth info is missing for the command")
         scheme, _, token = told.partition(" ")
-        ids = self._server.prove(scheme, token.encode(), Id("ip", request.address))
+        settings, tree = self._server.service.core.settings, self._server.tree
+        provider = settings.providers.get(scheme)
+        ids = tuple(provider.authenticate((Id("ip", request.address),), token.encode())) if provider else ()
         if not ids:
             raise Refused(401, "Not authenticated")
-        if not self._server.may("/", Perms.ALL, ids):
+        root, authority = tree.nodes.get("/"), Authority(settings)
+        rights = (1 << bit for bit in range(Perms.ALL.bit_length()))
+        if root is None or not all(authority.allows(tree.acls[root.acl], right, ids) for right in rights):
             raise Refused(403, "Not authorized")
 
     def _limit_rate(self, name: str) -> None:

@@ -50,10 +50,12 @@ def configuration(server: Standalone, request: Request) -> Facts:
 
 
 def connections(server: Standalone, request: Request, *, brief: bool = False) -> Facts:
-    plain = [connection_facts(server, client, brief=brief) for client in server.clients(secure=False)]
+    plain = [connection_facts(server, client, brief=brief) for client in server.stats.clients(secure=False)]
     return {
         "connections": plain,
-        "secure_connections": [connection_facts(server, client, brief=brief) for client in server.clients(secure=True)],
+        "secure_connections": [
+            connection_facts(server, client, brief=brief) for client in server.stats.clients(secure=True)
+        ],
     }
 
 
@@ -74,7 +76,7 @@ def connection_facts(server: Standalone, client: Client, *, brief: bool) -> Fact
     return facts | {
         "session_id": connection.session_id,
         "last_operation": four_letter.OPERATIONS.get(connection.last.type, "UNKN"),
-        "established": server.wall_time(connection.established),
+        "established": server.stats.wall_time(connection.established),
         "session_timeout": connection.timeout,
         "last_cxid": connection.last.xid,
         "last_zxid": connection.last.zxid,
@@ -88,7 +90,7 @@ def connection_facts(server: Standalone, client: Client, *, brief: bool) -> Fact
 
 def dump(server: Standalone, request: Request) -> Facts:
     return {
-        "expiry_time_to_session_ids": {str(k): [s.id for s in v] for k, v in sorted(server.buckets().items())},
+        "expiry_time_to_session_ids": {str(k): [s.id for s in v] for k, v in sorted(server.stats.buckets().items())},
         "session_id_to_ephemeral_paths": {str(k): list(v) for k, v in server.tree.ephemerals.items() if v},
     }
 
@@ -108,31 +110,31 @@ def set_trace_mask(server: Standalone, request: Request) -> Facts:
     if told is None:
         return {"error": "setTraceMask requires long traceMask argument"}
     try:
-        server.trace_mask = int(told)
+        server.stats.trace_mask = int(told)
     except ValueError:
         return {"error": f"setTraceMask requires long traceMask argument, got {told}"}
-    return {"tracemask": server.trace_mask}
+    return {"tracemask": server.stats.trace_mask}
 
 
 def server_stats(server: Standalone, request: Request) -> Facts:
-    latency = server.latency
+    latency = server.stats.latency
     stats = {
-        "packets_sent": server.packets_sent,
-        "packets_received": server.packets_received,
-        "fsync_threshold_exceed_count": server.slow_syncs,
-        "client_response_stats": {f"{which}_buffer_size": server.response_size(which) for which in WHICH},
+        "packets_sent": server.stats.packets_sent,
+        "packets_received": server.stats.packets_received,
+        "fsync_threshold_exceed_count": server.stats.slow_syncs,
+        "client_response_stats": {f"{which}_buffer_size": server.stats.response_size(which) for which in WHICH},
         "provider_null": False,
         "min_latency": latency.min,
         "avg_latency": round(latency.average, 4),
         "max_latency": latency.max,
-        "outstanding_requests": server.outstanding,
+        "outstanding_requests": server.stats.outstanding,
         "last_processed_zxid": server.zxid,
-        "data_dir_size": server.data_dir_size,
-        "log_dir_size": server.log_dir_size,
+        "data_dir_size": server.stats.data_dir_size,
+        "log_dir_size": server.stats.log_dir_size,
         "server_state": server.mode,
-        "num_alive_client_connections": server.connection_count,
-        "uptime": server.uptime,
-        "auth_failed_count": server.handshakes.failed,
+        "num_alive_client_connections": server.stats.connection_count,
+        "uptime": server.stats.uptime,
+        "auth_failed_count": server.stats.handshakes.failed,
         "non_mtlsremote_conn_count": 0,
         "non_mtlslocal_conn_count": 0,
     }
@@ -178,14 +180,16 @@ def told(telling: Callable[[Standalone], Facts]) -> Run:
 
 
 LIST = (
-    Command(("connection_stat_reset", "crst"), done(lambda server: server.reset_connections())),
+    Command(("connection_stat_reset", "crst"), done(lambda server: server.stats.reset_connections())),
     Command(("configuration", "conf", "config"), configuration),
     Command(("connections", "cons"), connections),
-    Command(("hash",), told(lambda server: {"digests": [digest_facts(*pair) for pair in server.digests]})),
-    Command(("dirs",), told(lambda s: {"datadir_size": s.data_dir_size, "logdir_size": s.log_dir_size})),
+    Command(("hash",), told(lambda server: {"digests": [digest_facts(*pair) for pair in server.stats.digests]})),
+    Command(("dirs",), told(lambda s: {"datadir_size": s.stats.data_dir_size, "logdir_size": s.stats.log_dir_size})),
     Command(("dump",), dump),
     Command(("environment", "env", "envi"), told(lambda server: dict(environment())), needs_server=False),
-    Command(("get_trace_mask", "gtmk"), told(lambda server: {"tracemask": server.trace_mask}), needs_server=False),
+    Command(
+        ("get_trace_mask", "gtmk"), told(lambda server: {"tracemask": server.stats.trace_mask}), needs_server=False
+    ),
     Command(("initial_configuration", "icfg"), told(lambda s: {"initial_configuration": s.config.initial})),
     Command(("is_read_only", "isro"), told(lambda server: {"read_only": server.read_only})),
     Command(("last_snapshot", "lsnp"), last_snapshot),
@@ -196,12 +200,14 @@ LIST = (
     Command(("set_trace_mask", "stmk"), set_trace_mask, needs_server=False),
     Command(("server_stats", "srvr"), server_stats),
     Command(("stats", "stat"), stats),
-    Command(("stat_reset", "srst"), done(lambda server: server.reset_stats())),
+    Command(("stat_reset", "srst"), done(lambda server: server.stats.reset())),
     Command(("observers", "obsr"), told(lambda server: server.facts.observers())),
     Command(("system_properties", "sysp"), system_properties, needs_server=False),
     Command(("voting_view",), told(lambda server: server.facts.voting_view())),
-    Command(("watches", "wchc"), told(lambda s: {"session_id_to_watched_paths": by_text(s.watches_by_session())})),
-    Command(("watches_by_path", "wchp"), told(lambda s: {"path_to_session_ids": by_text(s.watches_by_path())})),
+    Command(
+        ("watches", "wchc"), told(lambda s: {"session_id_to_watched_paths": by_text(s.stats.watches_by_session())})
+    ),
+    Command(("watches_by_path", "wchp"), told(lambda s: {"path_to_session_ids": by_text(s.stats.watches_by_path())})),
     Command(("watch_summary", "wchs"), watch_summary),
     Command(("zabstate",), told(lambda server: server.facts.zab_state()), needs_server=False),
 )

@@ -1,4 +1,4 @@
-"""What operators are told about an ensemble: here for a server without one. `quorum.measures` has the other."""
+"""What operators are told about an ensemble: here for a server without one. `ensemble.measures` has the other."""
 
 from __future__ import annotations
 
@@ -19,6 +19,9 @@ class EnsembleFacts:
     def proposal_sizes(self) -> tuple[int, int, int] | None:
         """The bytes of the last, smallest and largest proposal of a leader. None for other servers."""
         return None
+
+    def register(self) -> None:
+        """Add the gauges of an ensemble."""
 
     def reset(self) -> None:
         """Forget the sizes of proposals."""

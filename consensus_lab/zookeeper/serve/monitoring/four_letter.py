@@ -77,22 +77,22 @@ def answer(server: Standalone, client: Client, word: bytes, rest: bytes) -> byte
         return None
     if name not in server.words:
         return f"{name} is not executed because it is not in the whitelist.\n".encode()
-    server.note_word(client)
+    server.stats.note_word(client)
     if name == "stmk":
         told = set_mask(server, rest)
     elif not server.serving and name not in UNCONDITIONAL:
         told = f"{NOT_SERVING}\n"
     else:
         told = WORDS[name](server, client)
-    server.note_word_answered()
+    server.stats.note_word_answered()
     return told.encode()
 
 
 def set_mask(server: Standalone, rest: bytes) -> str:
     """Store the trace mask. It has no effect: this server writes no trace."""
     if len(rest) >= MASK.size:
-        (server.trace_mask,) = MASK.unpack_from(rest)
-    return str(server.trace_mask)
+        (server.stats.trace_mask,) = MASK.unpack_from(rest)
+    return str(server.stats.trace_mask)
 
 
 def conf(server: Standalone, client: Client) -> str:
@@ -105,9 +105,9 @@ def configuration(server: Standalone) -> Iterator[tuple[str, object]]:
     yield "clientPort", server.client_port
     yield "secureClientPort", server.secure_port
     yield "dataDir", settings.snapshot_dir.absolute()
-    yield "dataDirSize", server.data_dir_size
+    yield "dataDirSize", server.stats.data_dir_size
     yield "dataLogDir", settings.log_dir.absolute()
-    yield "dataLogSize", server.log_dir_size
+    yield "dataLogSize", server.stats.log_dir_size
     yield "tickTime", settings.tick_time
     yield "maxClientCnxns", settings.max_client_cnxns
     yield "minSessionTimeout", settings.timeouts[0]
@@ -131,7 +131,7 @@ def connection_line(server: Standalone, peer: Client, *, brief: bool, asking: bo
     line += f",recved={connection.received},sent={connection.sent}"
     if connection.session is not None and not brief:
         line += f",sid=0x{hexadecimal(connection.session_id)},lop={OPERATIONS.get(connection.last.type, 'UNKN')}"
-        line += f",est={server.wall_time(connection.established)},to={connection.timeout}"
+        line += f",est={server.stats.wall_time(connection.established)},to={connection.timeout}"
         if connection.last.xid >= 0:
             line += f",lcxid=0x{hexadecimal(connection.last.xid)}"
         latency = connection.latency
@@ -141,12 +141,12 @@ def connection_line(server: Standalone, peer: Client, *, brief: bool, asking: bo
 
 
 def crst(server: Standalone, client: Client) -> str:
-    server.reset_connections()
+    server.stats.reset_connections()
     return "Connection stats reset.\n"
 
 
 def dirs(server: Standalone, client: Client) -> str:
-    return f"datadir_size: {server.data_dir_size}\nlogdir_size: {server.log_dir_size}\n"
+    return f"datadir_size: {server.stats.data_dir_size}\nlogdir_size: {server.stats.log_dir_size}\n"
 
 
 def dump(server: Standalone, client: Client) -> str:
@@ -156,7 +156,7 @@ def dump(server: Standalone, client: Client) -> str:
     told += f"Sessions with Ephemerals ({len(ephemerals)}):\n"
     for session, paths in ephemerals.items():
         told += f"0x{hexadecimal(session)}:\n" + "".join(f"\t{path}\n" for path in paths)
-    return f"{told}Connections dump:\nConnections {sets(server.connection_sets(client.port))}"
+    return f"{told}Connections dump:\nConnections {sets(server.stats.connection_sets(client.port))}"
 
 
 def sessions(server: Standalone) -> str:
@@ -166,7 +166,7 @@ def sessions(server: Standalone) -> str:
     """
 
     def listed(*, local: bool) -> str:
-        buckets = server.buckets().items()
+        buckets = server.stats.buckets().items()
         return sets({at: [f"0x{hexadecimal(s.id)}" for s in bucket if s.local is local] for at, bucket in buckets})
 
     with_local = server.service.core.settings.local_sessions
@@ -193,11 +193,11 @@ def envi(server: Standalone, client: Client) -> str:
 
 
 def gtmk(server: Standalone, client: Client) -> str:
-    return str(server.trace_mask)
+    return str(server.stats.trace_mask)
 
 
 def hash_(server: Standalone, client: Client) -> str:
-    return "".join(f"{hexadecimal(zxid)}: {digest}\n" for zxid, digest in server.digests)
+    return "".join(f"{hexadecimal(zxid)}: {digest}\n" for zxid, digest in server.stats.digests)
 
 
 def isro(server: Standalone, client: Client) -> str:
@@ -218,7 +218,7 @@ def ruok(server: Standalone, client: Client) -> str:
 
 
 def srst(server: Standalone, client: Client) -> str:
-    server.reset_stats()
+    server.stats.reset()
     return "Server stats reset.\n"
 
 
@@ -234,13 +234,13 @@ def version(server: Standalone) -> str:
 
 def server_stats(server: Standalone) -> str:
     """The statistics of the whole server (ServerStats.toString)."""
-    latency, sizes = server.latency, server.facts.proposal_sizes
+    stats, latency, sizes = server.stats, server.stats.latency, server.facts.proposal_sizes
     last, least, most = sizes or (0, 0, 0)
     proposals = f"Proposal sizes last/min/max: {last}/{least}/{most}\n" if sizes else ""
     return (
         f"Latency min/avg/max: {latency.min}/{decimal(round(latency.average, 4))}/{latency.max}\n"
-        f"Received: {server.packets_received}\nSent: {server.packets_sent}\nConnections: {server.connection_count}\n"
-        f"Outstanding: {server.outstanding}\nZxid: 0x{hexadecimal(server.zxid)}\nMode: {server.mode}\n"
+        f"Received: {stats.packets_received}\nSent: {stats.packets_sent}\nConnections: {stats.connection_count}\n"
+        f"Outstanding: {stats.outstanding}\nZxid: 0x{hexadecimal(server.zxid)}\nMode: {server.mode}\n"
         f"Node count: {server.tree.node_count}\n{proposals}"
     )
 
@@ -253,14 +253,14 @@ def stat(server: Standalone, client: Client) -> str:
 
 def wchc(server: Standalone, client: Client) -> str:
     told = ""
-    for session, paths in server.watches_by_session():
+    for session, paths in server.stats.watches_by_session():
         told += f"0x{hexadecimal(session)}\n" + "".join(f"\t{path}\n" for path in paths)
     return f"{told}\n"
 
 
 def wchp(server: Standalone, client: Client) -> str:
     told = ""
-    for path, sessions in server.watches_by_path():
+    for path, sessions in server.stats.watches_by_path():
         told += f"{path}\n" + "".join(f"\t0x{hexadecimal(session)}\n" for session in sessions)
     return f"{told}\n"
 

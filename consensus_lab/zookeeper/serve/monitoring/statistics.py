@@ -10,30 +10,21 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from operator import itemgetter
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import Latency
-from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.quota import HARD_LIMITS, StatsTrack, limit_path, stat_path
 from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import digest_within
-from consensus_lab.zookeeper.serve.configuration.settings import Settings
-from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
 from consensus_lab.zookeeper.serve.monitoring.environment import most_open_files, open_files
-from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.handshakes import Handshakes, tell_refusal
 from consensus_lab.zookeeper.serve.service import now
-from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, size_of
-from consensus_lab.zookeeper.wire.records import Id
+from consensus_lab.zookeeper.serve.storage.data_dir import size_of
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
-    from consensus_lab.zookeeper.serve.service import Service
-    from consensus_lab.zookeeper.serve.storage.housekeeping import Snapshots
+    from consensus_lab.zookeeper.serve.standalone import Standalone
 
 DIGEST_EVERY = 128  # zxids
 DIGESTS_KEPT = 1024
@@ -41,36 +32,17 @@ TRACE_MASK = 0b100110010  # Apache's default mask
 
 
 class Statistics:
-    """The part of a server that counts events and reads numbers from the other parts."""
+    """Counts the events of a server from now on, and reads numbers from its other parts."""
 
-    settings: Settings
-    facts: EnsembleFacts
-    folder: DataDir
-    metrics: Metrics
-    database: Database
-    service: Service
-    ports: list[ClientPort]
-    _snapshots: Snapshots
-
-    def begin_statistics(self) -> None:
-        """Start counting."""
+    def __init__(self, server: Standalone) -> None:
+        self._server = server
         self._began = time.monotonic()
         self.trace_mask = TRACE_MASK
         self.slow_syncs = 0
         self.digests: deque[tuple[int, int]] = deque(maxlen=DIGESTS_KEPT)
-        self.ports = []
         self.handshakes = Handshakes(tell_refusal)
 
     # -- the server ------------------------------------------------------------------------------------------------
-
-    @property
-    def tree(self) -> DataTree:
-        return self.database.tree
-
-    @property
-    def zxid(self) -> int:
-        """The zxid of the last applied transaction."""
-        return self.tree.last_processed_zxid
 
     @property
     def uptime(self) -> int:
@@ -78,89 +50,57 @@ class Statistics:
         return int((time.monotonic() - self._began) * 1000)
 
     @property
-    def client_port(self) -> int:
-        """The port for clients without TLS, or -1."""
-        return next((port.port for port in self.ports if not port.secure), -1)
-
-    @property
-    def secure_port(self) -> int:
-        """The port for clients with TLS, or -1."""
-        return next((port.port for port in self.ports if port.secure), -1)
-
-    @property
     def data_dir_size(self) -> int:
-        return size_of(self.folder.snapshot_dir)
+        return size_of(self._server.folder.snapshot_dir)
 
     @property
     def log_dir_size(self) -> int:
-        return size_of(self.folder.log_dir)
-
-    @property
-    def last_snapshot(self) -> tuple[int, int]:
-        """The zxid of the newest snapshot, and its time in seconds since the epoch."""
-        return self._snapshots.last
+        return size_of(self._server.folder.log_dir)
 
     def buckets(self) -> Mapping[int, Mapping[Session, None]]:
         """The sessions by expiry time, which is on the monotonic clock."""
-        return self.service.core.sessions.expiry.buckets()
-
-    async def take_snapshot(self) -> tuple[Path, int]:
-        """Take a snapshot now. Returns its path and zxid."""
-        return await self._snapshots.take(self.database)
-
-    def prove(self, scheme: str, token: bytes, known: Id) -> tuple[Id, ...]:
-        """Return the ids that this scheme proves from a token, for a user with the id `known`."""
-        provider = self.service.core.settings.providers.get(scheme)
-        return tuple(provider.authenticate((known,), token)) if provider else ()
-
-    def may(self, path: str, perms: int, ids: tuple[Id, ...]) -> bool:
-        """Return whether a user with these ids has all these permissions on a node."""
-        node = self.tree.nodes.get(path)
-        if node is None:
-            return False
-        acl = self.tree.acls[node.acl]
-        bits = [1 << bit for bit in range(perms.bit_length()) if perms >> bit & 1]
-        authority = Authority(self.service.core.settings)
-        return all(authority.allows(acl, bit, ids) for bit in bits)
+        return self._server.service.core.sessions.expiry.buckets()
 
     # -- connections -----------------------------------------------------------------------------------------------
 
     def clients(self, *, secure: bool) -> Iterable[Client]:
         """The clients that are connected to the plain or to the secure port."""
-        return [client for port in self.ports if port.secure is secure for client in port.clients.values()]
+        return [client for port in self._server.ports if port.secure is secure for client in port.clients.values()]
 
     @property
     def connection_count(self) -> int:
-        return len(self.service.clients)
+        return len(self._server.service.clients)
 
     @property
     def packets_received(self) -> int:
-        return self.service.received_by_gone + sum(connection.received for connection in self.service.clients)
+        service = self._server.service
+        return service.received_by_gone + sum(connection.received for connection in service.clients)
 
     @property
     def packets_sent(self) -> int:
-        return self.service.sent_to_gone + sum(connection.sent for connection in self.service.clients)
+        service = self._server.service
+        return service.sent_to_gone + sum(connection.sent for connection in service.clients)
 
     @property
     def latency(self) -> Latency:
         """The time that requests took, in ms."""
-        return self.service.core.latency
+        return self._server.service.core.latency
 
     def response_size(self, which: str) -> int:
         """Bytes of the last, smallest or largest response; -1 before the first one (BufferStats.java)."""
-        sizes = self.service.response_sizes
+        sizes = self._server.service.response_sizes
         size: int = getattr(sizes, which) if sizes.count else -1
         return size
 
     @property
     def outstanding(self) -> int:
         """The number of requests that are not answered yet."""
-        return self.service.core.outstanding
+        return self._server.service.core.outstanding
 
     def wall_time(self, elapsed: int) -> int:
         """Convert a time on the monotonic clock to ms since the epoch."""
-        told = now()
-        return elapsed + told.wall - told.elapsed
+        present = now()
+        return elapsed + present.wall - present.elapsed
 
     def note_word(self, client: Client) -> None:
         """Count a four-letter word as a received packet."""
@@ -169,7 +109,7 @@ class Statistics:
 
     def note_word_answered(self) -> None:
         """Count its answer as a sent packet."""
-        self.service.sent_to_gone += 1
+        self._server.service.sent_to_gone += 1
 
     def connection_sets(self, port: ClientPort) -> dict[int, list[str]]:
         """The connections of a port by the time at which they expire if silent, rounded as Apache rounds it."""
@@ -177,36 +117,37 @@ class Statistics:
         for client in port.clients.values():
             connection = client.connection
             if connection is not None:
-                wait = connection.timeout or self.settings.sessionless_timeout
+                wait = connection.timeout or self._server.settings.sessionless_timeout
                 expiry = (int(time.monotonic() * 1000) + wait) // 10_000 * 10_000 + 10_000
                 found.setdefault(expiry, []).append(f"ip: {client.address} sessionId: 0x{connection.session_id:x}")
         return found
 
     def reset_connections(self) -> None:
         """Reset the statistics of all connections."""
-        for connection in self.service.clients:
-            self.service.absorb(connection)
+        for connection in self._server.service.clients:
+            self._server.service.absorb(connection)
             connection.count_anew()
 
-    def reset_stats(self) -> None:
+    def reset(self) -> None:
         """Reset the statistics of the server."""
-        self.service.received_by_gone = -sum(connection.received for connection in self.service.clients)
-        self.service.sent_to_gone = -sum(connection.sent for connection in self.service.clients)
+        service = self._server.service
+        service.received_by_gone = -sum(connection.received for connection in service.clients)
+        service.sent_to_gone = -sum(connection.sent for connection in service.clients)
         latency = self.latency
         latency.count = latency.total = latency.last = latency.min = latency.max = 0
-        self.service.response_sizes = Latency()
-        self.facts.reset()
-        self.metrics.reset()
+        service.response_sizes = Latency()
+        self._server.facts.reset()
+        self._server.metrics.reset()
 
     # -- watches ---------------------------------------------------------------------------------------------------
 
     def watches_by_session(self) -> list[tuple[int, list[str]]]:
         """For each session the paths with data watches."""
-        return [(session_of(watcher), list(paths)) for watcher, paths in self.tree.data_watches.by_watcher()]
+        return [(session_of(watcher), list(paths)) for watcher, paths in self._server.tree.data_watches.by_watcher()]
 
     def watches_by_path(self) -> list[tuple[str, list[int]]]:
         """For each path the sessions with data watches on it."""
-        by_path = self.tree.data_watches.by_path
+        by_path = self._server.tree.data_watches.by_path
         return [(path, [session_of(watcher) for watcher in watchers]) for path, watchers in by_path.items()]
 
     # -- digests and gauges ------------------------------------------------------------------------------------------
@@ -216,7 +157,7 @@ class Statistics:
 
         There are no gaps between zxids.
         """
-        if not self.settings.digest_enabled:
+        if not self._server.settings.digest_enabled:
             return
         for record in records[-zxid_of(records[0]) % DIGEST_EVERY :: DIGEST_EVERY]:
             digest = digest_within(record)
@@ -225,7 +166,8 @@ class Statistics:
 
     def register_gauges(self) -> None:
         """Add the gauges, which are read when the metrics are shown (ZooKeeperServer.registerMetrics)."""
-        self.metrics.gauges |= {
+        server = self._server
+        server.metrics.gauges |= {
             "avg_latency": lambda: round(self.latency.average, 4),
             "max_latency": lambda: self.latency.max,
             "min_latency": lambda: self.latency.min,
@@ -234,15 +176,15 @@ class Statistics:
             "num_alive_connections": lambda: self.connection_count,
             "outstanding_requests": lambda: self.outstanding,
             "uptime": lambda: self.uptime,
-            "znode_count": lambda: self.tree.node_count,
-            "watch_count": lambda: len(self.tree.data_watches) + len(self.tree.child_watches),
-            "ephemerals_count": lambda: sum(map(len, self.tree.ephemerals.values())),
-            "approximate_data_size": lambda: self.tree.data_size,
-            "global_sessions": lambda: len(self.database.sessions),
-            "local_sessions": lambda: sum(each.local for each in self.service.core.sessions.sessions.values()),
+            "znode_count": lambda: server.tree.node_count,
+            "watch_count": lambda: len(server.tree.data_watches) + len(server.tree.child_watches),
+            "ephemerals_count": lambda: sum(map(len, server.tree.ephemerals.values())),
+            "approximate_data_size": lambda: server.tree.data_size,
+            "global_sessions": lambda: len(server.database.sessions),
+            "local_sessions": lambda: sum(each.local for each in server.service.core.sessions.sessions.values()),
             "open_file_descriptor_count": open_files,
             "max_file_descriptor_count": most_open_files,
-            "connection_drop_probability": lambda: self.service.connection_throttle.drop,
+            "connection_drop_probability": lambda: server.service.connection_throttle.drop,
             "last_client_response_size": lambda: self.response_size("last"),
             "max_client_response_size": lambda: self.response_size("max"),
             "min_client_response_size": lambda: self.response_size("min"),
@@ -251,9 +193,9 @@ class Statistics:
             "non_mtls_remote_conn_count": lambda: 0,
             "non_mtls_local_conn_count": lambda: 0,
         }
-        self.metrics.derive("unsuccessful_handshake", lambda: self.handshakes.failed)
+        server.metrics.derive("unsuccessful_handshake", lambda: self.handshakes.failed)
         for kind in HARD_LIMITS:
-            self.metrics.gauge_sets |= {
+            server.metrics.gauge_sets |= {
                 f"quota_{kind}_limit_per_namespace": partial(
                     self._quotas, limit_path, partial(StatsTrack.limit, name=kind)
                 ),
@@ -263,8 +205,8 @@ class Statistics:
     def _quotas(self, place: Callable[[str], str], read: Callable[[StatsTrack], int]) -> Mapping[str, int]:
         """Sum up a value of all quotas below each child of the root (QuotaMetricsUtils.java)."""
         found: Counter[str] = Counter()
-        for path in self.tree.quotas:
-            node = self.tree.nodes.get(place(path))
+        for path in self._server.tree.quotas:
+            node = self._server.tree.nodes.get(place(path))
             if node is not None:
                 found[path.split("/")[1]] += read(StatsTrack(node.data))
         return found

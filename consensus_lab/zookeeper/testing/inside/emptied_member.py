@@ -104,7 +104,7 @@ class EmptiedMember(Member):
 
     async def open_doors(self, client_port: int) -> bool:
         """Take clients again, on this port. Returns whether that was done."""
-        self.reset_stats()
+        self.stats.reset()
         try:
             for port in self.ports:
                 await port.move(*(port.address if port.secure else (HOST, client_port)))

@@ -50,7 +50,7 @@ class InMemory(Standalone):
 
     def _submit(self, records: list[bytes]) -> None:
         self.observation.submitted(len(records))
-        self.note_digests(records)
+        self.stats.note_digests(records)
         asyncio.get_running_loop().call_soon(self._durable, len(records), 0)
 
 
