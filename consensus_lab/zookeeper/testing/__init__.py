@@ -14,7 +14,9 @@ pytest imports this module in every run, so it imports the others only when they
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -27,6 +29,9 @@ if TYPE_CHECKING:
 __all__ = ["Ensemble", "FaultError", "LostAnswerError", "NotTriedWarning", "Server", "Tried", "ensemble", "server"]
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
+
+real_clock = partial(time.monotonic)
+"""Bound before any test can freeze the clock. freezegun would find the bare function here, and replace it."""
 
 PLACES = {
     "Ensemble": "testing.several",

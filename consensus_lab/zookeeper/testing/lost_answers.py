@@ -13,6 +13,7 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from itertools import count
+from typing import TYPE_CHECKING
 
 from consensus_lab.language.catalogue import ENGLISH, speaking, wanted
 from consensus_lab.language.sentences import language, tr
@@ -27,8 +28,11 @@ from consensus_lab.zookeeper.testing.answers_report import (
 )
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
 from consensus_lab.zookeeper.testing.relay import Relay
-from consensus_lab.zookeeper.testing.user_run import Test, UserRun, caller, innermost, kazoo_clients
+from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.testing.servers import Servers
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -42,58 +46,21 @@ Errors = type[BaseException] | tuple[type[BaseException], ...]
 Log = list[Exchange | Return]
 
 
-class LosesAnswers:
-    """The part of a test's server or ensemble that loses each answer in turn."""
-
-    _relay: Relay | None = None  # of the present run
-
-    @property
-    def hosts(self) -> str:
-        raise NotImplementedError
-
-    def reset(self) -> None:
-        raise NotImplementedError
-
-    def _has_sessions(self) -> bool:
-        raise NotImplementedError
-
-    def lose_each_answer(
-        self,
-        test: Test,
-        *,
-        only: int | Iterable[int] | None = None,
-        allow: Errors = (),
-        time_limit: float = 20.0,
-        max_requests: int = 200,
-    ) -> Tried:
-        """Run `test(hosts)` without a fault, and then once for each of its requests, whose answer is lost.
-
-        Each run begins with an empty tree. `test` may be an `async def`, and must connect to the `hosts` that it is
-        given. `only` has the numbers of the requests to try. A run may end with an error in `allow`. One that takes
-        over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
-        is raised as it is.
-        """
-        with _users_language(), nullcontext() if isinstance(only, int) else _quiet_kazoo():
-            _check_arguments(test, allow, time_limit)
-            if self._relay is not None:
-                raise RuntimeError(tr("lose_each_answer is running already: call it outside the test that it runs"))
-            return Search(self, test, allow, time_limit).through(only, max_requests)
-
-    @contextmanager
-    def undisturbed(self) -> Iterator[None]:
-        """`lose_each_answer` leaves out the requests of all clients during this block: for set-up and checks."""
-        spared, entered = [] if self._relay is None else self._relay.spared, caller()
-        spared.append(entered)
-        try:
-            yield
-        finally:
-            spared.remove(entered)
+def lose_each_answer(
+    servers: Servers, test: Test, only: int | Iterable[int] | None, allow: Errors, time_limit: float, max_requests: int
+) -> Tried:
+    """See `Servers.lose_each_answer`."""
+    with _users_language(), nullcontext() if isinstance(only, int) else _quiet_kazoo():
+        _check_arguments(test, allow, time_limit)
+        if servers._relay is not None:
+            raise RuntimeError(tr("lose_each_answer is running already: call it outside the test that it runs"))
+        return Search(servers, test, allow, time_limit).through(only, max_requests)
 
 
 class Search:
     """One call of `lose_each_answer`."""
 
-    def __init__(self, zookeeper: LosesAnswers, test: Test, allow: Errors, time_limit: float) -> None:
+    def __init__(self, zookeeper: Servers, test: Test, allow: Errors, time_limit: float) -> None:
         self._zookeeper, self._test, self._allow, self._time_limit = zookeeper, test, allow, time_limit
         self._tried = Tried([])
         self._stable: set[str] = set()  # the names that were in the paths of every run without a fault
@@ -121,7 +88,7 @@ class Search:
         if not tried.cases:
             raise LostAnswerError(tr("no answer was lost, so nothing was tested") + f"\n{tried}", tried)
         if tried.missed or tried.hidden or tried.all_ended_early:
-            warnings.warn(NotTriedWarning(str(tried)), stacklevel=3)
+            warnings.warn(NotTriedWarning(str(tried)), stacklevel=4)
         return tried
 
     def _lose(self, number: int) -> Case | None:

@@ -23,6 +23,11 @@ _abandoned: WeakSet[threading.Thread] = WeakSet()
 """Left by earlier runs, and not to be blamed on a later one."""
 
 
+def top_frames() -> dict[int, FrameType]:
+    """The present frame of each thread, by its id. On a Python that cannot tell, reports name no thread's line."""
+    return getattr(sys, "_current_frames", dict)()
+
+
 def of_user(frames: Iterable[FrameSummary]) -> list[FrameSummary]:
     return [f for f in frames if not f.filename.startswith(LIBRARIES) and "site-packages" not in f.filename]
 
@@ -37,7 +42,7 @@ def place_of(top: FrameType) -> FrameSummary:
 
 def busy(older: Collection[threading.Thread]) -> dict[threading.Thread, FrameSummary]:
     """Where each thread is that works for a test. Of the `older` ones, only a pool's can have been given work."""
-    tops, found = sys._current_frames(), {}
+    tops, found = top_frames(), {}
     for thread in threading.enumerate():
         if thread not in _abandoned and (top := tops.get(thread.ident or 0)):
             calls = {(frame.f_globals.get("__name__"), frame.f_code.co_name) for frame, _ in traceback.walk_stack(top)}
@@ -51,7 +56,8 @@ def abandon(older: Collection[threading.Thread]) -> None:
     """Let Python exit without the threads of the pools that a failed run has made.
 
     They are daemons, like the run's own thread, which has started them. Yet at its exit Python waits for each thread of
-    each pool, so pytest would print its report and never end. There is no public way to say no.
+    each pool, so pytest would print its report and never end. There is no public way to say no: without the
+    private table, the report is the same, and pytest ends only when those threads do.
     """
     awaited = getattr(sys.modules.get(POOL), "_threads_queues", {})
     for thread in threading.enumerate():

@@ -129,7 +129,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
         yield
     finally:
         module = sys.modules.get(SERVERS)
-        unused = [said for servers in list(module.STARTED if module else ()) if (said := servers._unused_faults())]
+        unused = [text for servers in list(module.STARTED if module else ()) if (text := servers._unused_faults())]
         for servers in item.stash.get(GIVEN, []):
             servers._thaw()
     if unused:
@@ -156,7 +156,11 @@ def pytest_runtest_makereport(
     if call.excinfo is not None and call.when == "setup" and re.match(TOO_NARROW, str(call.excinfo.value)):
         report.sections.append(("ZooKeeper for a module or a session", WIDER_SCOPE))
     for servers, name in servers_of(item).items():
-        if log := servers.log:
+        try:
+            log = servers.log
+        except Exception as error:  # the test's mocks are still on, and an error in this hook would end all of pytest
+            log = f"The log could not be read, perhaps because of a mock: {error!r}"
+        if log:
             report.sections.append((f"Faults and log of {name}", shortened(log)))
     return report
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Self
@@ -15,10 +15,13 @@ from consensus_lab.zookeeper.serve.faults.child import Down
 from consensus_lab.zookeeper.serve.faults.control import EVERY, Control
 from consensus_lab.zookeeper.serve.faults.looking import looks
 from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo, hexadecimal
+from consensus_lab.zookeeper.testing.answers_report import Tried
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
-from consensus_lab.zookeeper.testing.lost_answers import LosesAnswers
+from consensus_lab.zookeeper.testing.lost_answers import Errors, lose_each_answer
 from consensus_lab.zookeeper.testing.processes import Processes
+from consensus_lab.zookeeper.testing.relay import Relay
 from consensus_lab.zookeeper.testing.settings import settings_of
+from consensus_lab.zookeeper.testing.user_run import Test, caller, last_session_of
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -37,7 +40,7 @@ STARTED: WeakSet[Servers] = WeakSet()
 """For the plugin, which asks them after each test for faults that have not happened."""
 
 
-class Servers(LosesAnswers):
+class Servers:
     """The common part of `Server` and `Ensemble`. A call returns when its fault has taken effect.
 
     Where a call takes a session, give the client itself, kazoo's or ours, its `client_id`, an id, an item of
@@ -49,6 +52,7 @@ class Servers(LosesAnswers):
         self._faults = Control(processes.children, processes.folder)
         self._done: list[tuple[int, str]] = []  # each fault since the last reset, after how many bytes of the log
         self._log_begins = 0
+        self._relay: Relay | None = None  # of the present run of `lose_each_answer`
         self._await_start(may_move=True)
         STARTED.add(self)
 
@@ -143,6 +147,34 @@ class Servers(LosesAnswers):
         """
         with self._fault("lose_next_answer", *(given for given in (path, operation) if given is not None)) as control:
             control.lose_next_answer(path, operation)
+
+    def lose_each_answer(
+        self,
+        test: Test,
+        *,
+        only: int | Iterable[int] | None = None,
+        allow: Errors = (),
+        time_limit: float = 20.0,
+        max_requests: int = 200,
+    ) -> Tried:
+        """Run `test(hosts)` without a fault, and then once for each of its requests, whose answer is lost.
+
+        Each run begins with an empty tree. `test` may be an `async def`, and must connect to the `hosts` that it is
+        given. `only` has the numbers of the requests to try. A run may end with an error in `allow`. One that takes
+        over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
+        is raised as it is.
+        """
+        return lose_each_answer(self, test, only, allow, time_limit, max_requests)
+
+    @contextmanager
+    def undisturbed(self) -> Iterator[None]:
+        """`lose_each_answer` leaves out the requests of all clients during this block: for set-up and checks."""
+        spared, entered = [] if self._relay is None else self._relay.spared, caller()
+        spared.append(entered)
+        try:
+            yield
+        finally:
+            spared.remove(entered)
 
     def advance_time(self, seconds: float | timedelta) -> Advanced:
         """Let time pass at once, and return the sessions and the nodes that have ended in it.
@@ -328,11 +360,3 @@ class Noted:
 
 def is_client(given: object) -> bool:
     return hasattr(given, "client_id")
-
-
-def last_session_of(client: object) -> int | None:
-    """The id of a client's session, also while it is not connected. Then `client_id` is None, in kazoo and in ours."""
-    if pair := getattr(client, "client_id", None):
-        return int(pair[0])
-    ours = getattr(getattr(client, "cnxn", None), "session", None)
-    return getattr(client, "_session_id", None) or getattr(ours, "id", None) or None

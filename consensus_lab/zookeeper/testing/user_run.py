@@ -7,6 +7,7 @@ import atexit
 import contextvars
 import gc
 import inspect
+import re
 import subprocess
 import sys
 import threading
@@ -18,7 +19,8 @@ from types import FrameType
 from typing import Any
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, of_user, place_of
+from consensus_lab.zookeeper.testing import real_clock
+from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, of_user, place_of, top_frames
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -70,7 +72,7 @@ class UserRun:
 
     def where(self, session: int) -> FrameSummary | None:
         """The user's line that waits for an answer in this session. None if several may, or none: a guess misleads."""
-        tops = sys._current_frames()
+        tops = top_frames()
         stacks = [[place_of(top)] for top in tops.values() if _calls_kazoo(top, session)]
         if not stacks and self._task is not None:
             stacks = self._tasks_that_ask(self._task)
@@ -82,7 +84,7 @@ class UserRun:
     def besides(self, callers: Collection[Caller], session: int) -> list[FrameSummary]:
         """The lines at which threads and tasks other than these wait for an answer. Other processes are not seen."""
         threads, tasks = {thread for thread, _ in callers}, {task for _, task in callers if task}
-        tops = [top for thread, top in sys._current_frames().items() if thread not in threads]
+        tops = [top for thread, top in top_frames().items() if thread not in threads]
         found = [place_of(top) for top in tops if _calls_kazoo(top, session)]
         if self._task is not None and tasks and not any(map(_may_ask, tasks)):
             asking = filter(_may_ask, asyncio.all_tasks(self._task.get_loop()) - tasks)
@@ -129,12 +131,15 @@ class UserRun:
             self._raised = error
 
     async def _wait_for(self, awaited: Awaitable[object]) -> object:
+        """The loop gets the real clock: under a frozen one, a client would wait for ever before it connects again."""
+        with suppress(AttributeError):  # uvloop, which has a clock of its own
+            asyncio.get_running_loop().time = real_clock  # type: ignore[method-assign]
         self._task, self._awaited = asyncio.current_task(), awaited
         return await awaited
 
     def _stack(self) -> list[FrameSummary]:
         """A coroutine that waits is on no thread's stack: its frames are found by following what it awaits."""
-        top = sys._current_frames().get(self._thread.ident or 0)
+        top = top_frames().get(self._thread.ident or 0)
         frames = of_user(traceback.extract_stack(top)) if top else []
         return max(frames, of_user(_chain(self._awaited)), key=len)
 
@@ -147,9 +152,11 @@ def caller() -> Caller:
 
 def _may_ask(task: asyncio.Task[Any]) -> bool:
     """Whether a task runs, or waits for an answer of our client."""
-    running = getattr(task.get_coro(), "cr_running", False)
-    awaited = type(getattr(task, "_fut_waiter", None))
-    return running or any(kind.__name__ == "Answer" for kind in awaited.__mro__)
+    if getattr(task.get_coro(), "cr_running", False):
+        return True
+    if not hasattr(task, "_fut_waiter"):  # it is private; a task's description names the same future
+        return bool(re.search(r"wait_for=<\w*Answer\b", repr(task)))
+    return any(kind.__name__ == "Answer" for kind in type(task._fut_waiter).__mro__)
 
 
 def _chain(awaited: object) -> list[FrameSummary]:
@@ -171,9 +178,20 @@ def _calls_kazoo(top: FrameType, session: int) -> bool:
             if "<locals>" in frame.f_code.co_qualname:
                 return False
             owner = frame.f_locals.get("self")
-            if getattr(getattr(owner, "client", owner), "_session_id", None) == session:
+            if last_session_of(getattr(owner, "client", owner)) == session:
                 return True
     return False
+
+
+def last_session_of(client: object) -> int | None:
+    """The id of a client's session, also while it is not connected. Then `client_id` is None, in kazoo and in ours.
+
+    kazoo has that id only in a private attribute. Without it, a kazoo client's session is known only while connected.
+    """
+    if pair := getattr(client, "client_id", None):
+        return int(pair[0])
+    ours = getattr(getattr(client, "cnxn", None), "session", None)
+    return getattr(client, "_session_id", None) or getattr(ours, "id", None) or None
 
 
 def innermost(error: BaseException) -> BaseException:

@@ -6,7 +6,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.testing.lost_answers import LosesAnswers
+from consensus_lab.zookeeper.testing.servers import Servers
 from tests.patience import PATIENCE
 
 SESSION = 50.0  # seconds; the examples move time on by 60 to end one
@@ -19,7 +19,7 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(KazooClient.start, "__defaults__", (PATIENCE,))
     monkeypatch.setattr(connect, "__defaults__", (connect.__defaults__[0], SESSION))
     monkeypatch.setitem(connect.__kwdefaults__, "patience", PATIENCE)
-    monkeypatch.setitem(LosesAnswers.lose_each_answer.__kwdefaults__, "time_limit", PATIENCE)
+    monkeypatch.setitem(Servers.lose_each_answer.__kwdefaults__, "time_limit", PATIENCE)
     monkeypatch.setattr("consensus_lab.zookeeper.testing.user_run.STOPPING", PATIENCE)
     monkeypatch.setattr("consensus_lab.zookeeper.testing.servers.NEW_SESSION_WITHIN", PATIENCE)
     monkeypatch.setattr("consensus_lab.zookeeper.serve.faults.control.RETURN_WITHIN", PATIENCE)

@@ -298,3 +298,27 @@ def test_a_server_runs_on_other_systems_and_without_pytest(project, system, more
     assert shown.startswith(f"one server works\n{more}"), shown
     assert shown.count("\n") == 1 + bool(more), shown
     assert project.folders_left() == []
+
+
+def test_a_failure_under_a_mock_is_reported_and_the_next_test_runs(project):
+    project.write(
+        test_it="""
+        def test_json(zookeeper, monkeypatch):
+            zookeeper.advance_time(5)
+            monkeypatch.setattr("json.loads", lambda *given: {"name": "x"})
+            assert 1 == 2
+
+        def test_files(zookeeper, monkeypatch):
+            real = type(zookeeper._processes.log).open
+            fake = lambda path, *given, **named: 1 / 0 if path.name == "log.txt" else real(path, *given, **named)
+            monkeypatch.setattr("pathlib.Path.open", fake)
+            assert 1 == 2
+
+        def test_next(zookeeper):
+            pass
+        """
+    )
+    output = project.run(*PYTEST)
+    assert "2 failed, 1 passed" in output
+    assert "FAULT advance_time(5)" in output
+    assert output.count("The log could not be read") == 1

@@ -1,11 +1,27 @@
-"""Which tasks of a user's test count as waiting for ZooKeeper."""
+"""What is known of a user's test, also without the private attributes of Python and kazoo that tell the most."""
 
 import asyncio
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 
 from consensus_lab.zookeeper.connect.answer import Answer, FutureAnswer
-from consensus_lab.zookeeper.testing.user_run import _may_ask
+from consensus_lab.zookeeper.testing.user_run import UserRun, _may_ask, last_session_of
+from tests.patience import PATIENCE
+
+
+class PublicPart:
+    """A task without its private attributes."""
+
+    def __init__(self, task: asyncio.Task) -> None:
+        self.get_coro, self.description = task.get_coro, repr(task)
+
+    def __repr__(self) -> str:
+        return self.description
 
 
 @pytest.mark.parametrize(("kind", "counts"), [(Answer, True), (FutureAnswer, True), (asyncio.Future, False)])
@@ -20,8 +36,47 @@ def test_a_task_counts_if_it_waits_for_any_kind_of_answer(kind: type, counts: bo
         task = asyncio.create_task(wait())
         await waits.wait()
         found = _may_ask(task)
+        assert _may_ask(PublicPart(task)) == found
         awaited.set_result(None)
         await task
         return found
 
     assert asyncio.run(story()) == counts
+
+
+def test_without_kazoos_private_attribute_a_session_is_known_while_connected() -> None:
+    assert last_session_of(SimpleNamespace(client_id=None, _session_id=7)) == 7
+    assert last_session_of(SimpleNamespace(client_id=(7, b""))) == 7
+    assert last_session_of(SimpleNamespace(client_id=None)) is None
+
+
+def test_a_hang_is_found_without_the_frames_of_threads_and_the_table_of_pools(monkeypatch) -> None:
+    stuck, over, older = threading.Event(), threading.Event(), set(threading.enumerate())
+
+    def test(hosts: str) -> None:
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(over.wait)
+            stuck.set()
+            waiting.result()
+
+    run = UserRun(test, "")
+    monkeypatch.setattr(run._thread, "join", lambda timeout: stuck.wait(PATIENCE))
+    monkeypatch.delattr(sys, "_current_frames")
+    try:
+        run.run(PATIENCE)
+        with monkeypatch.context() as meanwhile:
+            meanwhile.delattr("concurrent.futures.thread._threads_queues")
+            run.clean_up((), False, ())
+        assert (run.hung, run.frames, run.others, run.where(7), run.besides((), 7)) == (True, [], {}, None, [])
+    finally:
+        over.set()
+        for thread in set(threading.enumerate()) - older:
+            threading.Thread.join(thread, PATIENCE)
+
+
+def test_the_timers_of_an_async_test_fire_under_a_frozen_clock(monkeypatch) -> None:
+    monkeypatch.setattr(time, "monotonic", lambda: 1.0)
+    run = UserRun(lambda hosts: asyncio.sleep(0.001), "")
+    run.run(PATIENCE)
+    run.clean_up((), False, ())
+    assert not run.failed

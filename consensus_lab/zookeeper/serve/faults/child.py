@@ -7,13 +7,13 @@ because Windows cannot wait for a pipe with a time limit.
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import count
+from json import dumps, loads  # bound now: this runs inside a user's test, which may mock `json.loads`
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import IO, Any
@@ -79,7 +79,7 @@ class Child:
                 self._write(number, order, arguments)
             with suppress(Empty):
                 while self.runs and (line := answers.get(timeout=PATIENCE)):
-                    answered, result = json.loads(line)
+                    answered, result = loads(line)
                     if answered == number:  # an earlier one belongs to a call that Ctrl-C has interrupted
                         return result
                 answers.put(b"")  # for the next caller
@@ -93,7 +93,7 @@ class Child:
     def _write(self, number: int, order: str, arguments: Sequence[Any]) -> None:
         with self._writing, suppress(OSError, ValueError):  # it has just ended
             if self.process is not None and self.process.stdin is not None:
-                self.process.stdin.write(f"{json.dumps([number, order, arguments])}\n".encode())
+                self.process.stdin.write(f"{dumps([number, order, arguments])}\n".encode())
                 self.process.stdin.flush()
 
     def pause(self) -> None:

@@ -50,7 +50,9 @@ def main(kind: str, home: str) -> NoReturn:
         make = OneOfSeveral
     gc.freeze()  # the collector was off during the imports, and need never look at what they have made
     gc.enable()
-    asyncio.run(serve(make, Path(home), orders))
+    # Windows' usual loop closes a listening socket when a client resets its connection while it is being accepted.
+    with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
+        runner.run(serve(make, Path(home), orders))
 
 
 async def serve(make: Callable[[Path, Orders], Hosted], home: Path, orders: Orders) -> NoReturn:
