@@ -81,6 +81,6 @@ def known_decisions(left: Aftermath, address: Address) -> str:
     """What a node decided, and what it received in a snapshot."""
     decided = dict.fromkeys(render(decision.value) for decision in left.decisions if decision.node == address)
     given = [text for value in left.given.get(address, ()) if (text := render(value)) not in decided]
-    told = ["decided " + ", then ".join(decided)] if decided else []
-    told += ["was given a snapshot of " + ", then ".join(given)] if given else []
-    return ", and ".join(told) or "undecided"
+    parts = ["decided " + ", then ".join(decided)] if decided else []
+    parts += ["was given a snapshot of " + ", then ".join(given)] if given else []
+    return ", and ".join(parts) or "undecided"

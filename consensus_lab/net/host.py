@@ -112,8 +112,8 @@ class Host:
         try:
             self.node.recover(self.journal.records)
         except Exception as error:
-            told = describe_failure(self.node.process, "restore", "a record", error)
-            raise NodeFailedError(f"{self.me} cannot replay its journal: {told}") from error
+            failure = describe_failure(self.node.process, "restore", "a record", error)
+            raise NodeFailedError(f"{self.me} cannot replay its journal: {failure}") from error
 
     def _boot(self) -> None:
         self._report(Up(self.me, self.journal.existed, len(self.journal.records), self.journal.cut))

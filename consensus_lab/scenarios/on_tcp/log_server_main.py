@@ -33,12 +33,12 @@ LOGS = {"multi-paxos": "consensus_lab.protocols.replicated_log.multi_paxos:Multi
 def load_log(reference: str) -> LogClass:
     """The class of a replicated log, by its name or as ``FILE.py:CLASS``. Raises BadInput if it cannot be one."""
     if ":" not in reference and reference not in LOGS:
-        told = tr(
+        problem = tr(
             "a log is named {names} or FILE.py:CLASS, as in --log my_log.py:Server; {given!r} is neither",
             names=", ".join(LOGS),
             given=reference,
         )
-        raise BadInput(told)
+        raise BadInput(problem)
     kind = load_class(LOGS.get(reference, reference))
     if not issubclass(kind, Process) or not kind.hears(Submit):
         raise BadInput(tr("{name} is no replicated log: that is a Process with a rule for Submit", name=kind.__name__))
@@ -47,12 +47,12 @@ def load_log(reference: str) -> LogClass:
         with rule_limit():
             log("s1", ("s1", "s2", "s3"))
     except Exception as error:
-        told = tr(
+        problem = tr(
             "a log is made as {name}(me, servers), and that raises {error}",
             name=kind.__name__,
             error=f"{type(error).__name__}: {error}",
         )
-        raise BadInput(told) from None
+        raise BadInput(problem) from None
     return log
 
 

@@ -21,7 +21,7 @@ class Trouble:
     """Since when something fails, and when each sentence about it was logged."""
 
     since: float
-    said: dict[str, float] = field(default_factory=dict)
+    logged: dict[str, float] = field(default_factory=dict)
     is_muted: bool = False
 
 
@@ -36,12 +36,12 @@ class Complaints:
         """Log a sentence, unless the same one was logged a short time ago. Return whether it was logged."""
         now = self._clock()
         trouble = self._troubles.setdefault(subject, Trouble(now))
-        repeats = sentence in trouble.said
-        if repeats and now - trouble.said[sentence] < REMIND_AFTER:
+        repeats = sentence in trouble.logged
+        if repeats and now - trouble.logged[sentence] < REMIND_AFTER:
             return False
-        trouble.said = {said: at for said, at in trouble.said.items() if now - at < REMIND_AFTER}
-        if len(trouble.said) < MOST_SENTENCES:
-            trouble.said[sentence], trouble.is_muted = now, False
+        trouble.logged = {text: at for text, at in trouble.logged.items() if now - at < REMIND_AFTER}
+        if len(trouble.logged) < MOST_SENTENCES:
+            trouble.logged[sentence], trouble.is_muted = now, False
             LOG.log(level, "%s%s", sentence, f" (again; this began {duration(now - trouble.since)} ago)" * repeats)
             return True
         if not trouble.is_muted:

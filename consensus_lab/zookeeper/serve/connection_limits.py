@@ -90,7 +90,7 @@ class Admission:
         self.per_address = per_address
         self._in_all = in_all
         self._by_address: Counter[str] = Counter()
-        self._told: set[str] = set()
+        self._reported: set[str] = set()
 
     def admit(self, address: str) -> bool:
         """Return whether one more connection from this address is allowed. If so, count it until `leave`."""
@@ -107,9 +107,9 @@ class Admission:
         self._by_address[address] -= 1
         if not self._by_address[address]:
             del self._by_address[address]
-            self._told -= {address, EVERYBODY}
+            self._reported -= {address, EVERYBODY}
 
     def _tell(self, concerned: str, address: str, reason: str) -> None:
-        if concerned not in self._told:
-            self._told.add(concerned)
+        if concerned not in self._reported:
+            self._reported.add(concerned)
             LOG.warning("network: connection from %s refused: %s does not allow more", address, reason)

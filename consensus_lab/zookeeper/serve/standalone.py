@@ -135,7 +135,7 @@ class Standalone:
         LOG.info("purge task: %s", f"every {hours:g} h" if hours else "none, as autopurge.purgeInterval is 0")
 
     def _start_statistics(self) -> None:
-        self.stats = Statistics(self)
+        self.stats: Statistics = Statistics(self)
         if self.settings.pause_monitor:
             pauses = PauseMonitor(self.settings, self.metrics)
             pauses.start()

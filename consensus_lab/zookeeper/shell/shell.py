@@ -169,10 +169,10 @@ class Shell:
         self._show(sentence)
 
     def _do_help(self, name: str = "") -> None:
-        known = {usage.text: told for usage, told, _ in COMMANDS.values()} | OWN
-        for usage, told in sorted(known.items(), key=lambda item: item[0].lower()):
+        known = {usage.text: meaning for usage, meaning, _ in COMMANDS.values()} | OWN
+        for usage, meaning in sorted(known.items(), key=lambda item: item[0].lower()):
             if name in ("", usage.partition(" ")[0]):
-                self._show(f"{usage}\n    {told}")
+                self._show(f"{usage}\n    {meaning}")
 
     def _do_history(self, _: str = "") -> None:
         for number, line in enumerate(self.history):

@@ -60,9 +60,9 @@ def refusal(error: ZookeeperError) -> str:
             "KeeperErrorCode = NewConfigNoQuorum: too few of the new voters follow the leader. "
             "Start them, and wait until their srvr says follower"
         )
-    told = REFUSALS.get(type(error))
+    reason = REFUSALS.get(type(error))
     name = type(error).__name__.removesuffix("Error")
-    return f"{told}: {error.subject}" if told else f"KeeperErrorCode = {name} for {error.subject}"
+    return f"{reason}: {error.subject}" if reason else f"KeeperErrorCode = {name} for {error.subject}"
 
 
 def event_line(event: WatchedEvent) -> str:

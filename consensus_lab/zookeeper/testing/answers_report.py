@@ -182,8 +182,8 @@ def _around(case: Case) -> list[str]:
     for place, entry in enumerate(case.log):
         if place in shown:
             mark = "LOST" if place == at else "AGAIN" if place == repeat else ""
-            told = f"{entry} -> {entry.result()}" if isinstance(entry, Exchange) else str(entry)
-            lines.append(f"    {mark:<6}{told}")
+            text = f"{entry} -> {entry.result()}" if isinstance(entry, Exchange) else str(entry)
+            lines.append(f"    {mark:<6}{text}")
         elif place == 0 or place - 1 in shown:
             lines.append(f"{'':<10}...")
     return lines

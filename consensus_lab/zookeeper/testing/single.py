@@ -28,8 +28,8 @@ class Server(Servers):
         def __getattr__(self, name):
             if name not in OF_ENSEMBLES:
                 return object.__getattribute__(self, name)
-            said = f"a single server has no {name}: use the fixture zookeeper_ensemble, or ensemble()"
-            raise AttributeError(f"{said}. {NOT_AN_ADDRESS}" if name == "partition" else said)  # as of a str
+            problem = f"a single server has no {name}: use the fixture zookeeper_ensemble, or ensemble()"
+            raise AttributeError(f"{problem}. {NOT_AN_ADDRESS}" if name == "partition" else problem)  # as of a str
 
     def stop(self, server: int = ONLY) -> None:
         """The same as `kill`: this server has no disk on which the two would differ."""

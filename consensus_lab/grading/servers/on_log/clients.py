@@ -134,14 +134,14 @@ class Clients:
         except SessionExpiredError:
             raise
         except Exception as error:
-            self.raised = self.raised or _told(error)
+            self.raised = self.raised or _described(error)
 
     def _count(self, turn: Turn) -> None:
         self.turns.append(turn)
         self.done[turn.client] += 1
 
 
-def _told(error: Exception) -> str:
+def _described(error: Exception) -> str:
     """What the student's lock has raised, and the last line of the student's own that ran."""
     frames = [each for each in traceback.extract_tb(error.__traceback__) if not each.filename.startswith(OURS)]
     what = f"{type(error).__name__}: {translated(str(error))}"

@@ -48,10 +48,10 @@ class Proof(ABC):
     def take(self, data: bytes) -> bytes:
         """Process received bytes, and return the reply. Raises PeerError if the other server fails to authenticate."""
         self.rest += data
-        said = b""
+        reply = b""
         while not self.done and (token := self._next_token()) is not None:
-            said += self.answer(*token)
-        return said
+            reply += self.answer(*token)
+        return reply
 
     @abstractmethod
     def answer(self, status: int, token: bytes) -> bytes:
@@ -85,11 +85,11 @@ class Login(Proof):
         if status not in (Status.IN_PROGRESS, Status.SUCCESS):
             raise PeerError("it does not accept this server's user and password")
         try:
-            said = self._client.evaluate(token)
+            reply = self._client.evaluate(token)
         except SaslError as error:
             raise PeerError(str(error)) from error
         self.done = self._client.complete
-        return b"" if self.done else packet(Status.IN_PROGRESS, said)
+        return b"" if self.done else packet(Status.IN_PROGRESS, reply)
 
 
 class Check(Proof):
@@ -111,14 +111,14 @@ class Check(Proof):
 
     def answer(self, status: int, token: bytes) -> bytes:
         try:
-            said = self._server.evaluate(token)
+            reply = self._server.evaluate(token)
         except SaslError as error:
             if not self.is_optional:
                 raise Refusal(str(error)) from error
             self.done = True
             return packet(Status.ERROR, b"")
         self.done = self._server.authorization_id is not None
-        return packet(Status.SUCCESS if self.done else Status.IN_PROGRESS, said)
+        return packet(Status.SUCCESS if self.done else Status.IN_PROGRESS, reply)
 
 
 class Refusal(PeerError):

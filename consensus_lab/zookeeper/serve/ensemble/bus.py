@@ -107,7 +107,7 @@ class QuorumBus:
         self._calling: dict[Address, tuple[int, asyncio.Task[None]]] = {}
         self._unflushed: dict[Connection, None] = {}
         self._last: tuple[Any, bytes] = None, b""
-        self._told: Configuration | None = None  # the configuration in the next NEWLEADER; None: the latest one
+        self._announced: Configuration | None = None  # the configuration in the next NEWLEADER; None: the latest one
         self._count = 0
         self._search: Search | None = None
         self._servers: list[Listener] = []
@@ -206,7 +206,7 @@ class QuorumBus:
             self._hang_up(to)
         elif kind in IN_OTHERS:
             if kind is Proposed:  # a NEWLEADER for the same learner follows at once
-                self._told = message.configuration
+                self._announced = message.configuration
         elif (connection := self._connections.get(to)) is not None:
             if kind is Connected:
                 connection.is_accepted = message.connection == connection.number
@@ -259,7 +259,7 @@ class QuorumBus:
         """Return the bytes of a message. The last result is kept, because a broadcast sends one message many times."""
         if word is not self._last[0]:
             if type(word) is NEWLEADER:
-                self._last = word, encode_newleader(word, str(self._told or self.known.latest))
+                self._last = word, encode_newleader(word, str(self._announced or self.known.latest))
             else:
                 self._last = word, encode_packet(word)
         return self._last[1]

@@ -152,7 +152,7 @@ def remarks_on_numbers(membership: Membership, where: str, extended: bool) -> It
 
 def remarks_on_role(given: Mapping[str, Property], me: Member) -> Iterator[str]:
     """Yield a message for the log if peerType contradicts this server's line. The line counts, as with Apache."""
-    told = given.get("peerType")
-    if told is not None and (told.value.strip().lower() == "observer") != me.observer:
+    item = given.get("peerType")
+    if item is not None and (item.value.strip().lower() == "observer") != me.observer:
         role = "an observer" if me.observer else "a participant"
-        yield f"{told.where}: peerType is {cited(told.value)}, but server.{me.sid} is {role}, and that line counts"
+        yield f"{item.where}: peerType is {cited(item.value)}, but server.{me.sid} is {role}, and that line counts"

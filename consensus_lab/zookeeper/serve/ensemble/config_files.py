@@ -76,7 +76,7 @@ class ConfigFiles:
                 next_to(self._path).unlink(missing_ok=True)
         except (OSError, DiskError, BadInput) as error:
             LOG.error("%s: the active configuration cannot be written: %s", dynamic, error)
-        LOG.info("ensemble: configuration %x is active: %s", membership.version, ", ".join(told(membership)))
+        LOG.info("ensemble: configuration %x is active: %s", membership.version, ", ".join(described(membership)))
 
     def _has_belonged(self) -> bool:
         """Return whether this server was a member of an earlier active configuration."""
@@ -86,7 +86,7 @@ class ConfigFiles:
             return False
 
 
-def told(membership: Membership) -> Iterator[str]:
+def described(membership: Membership) -> Iterator[str]:
     """Yield each server with its role, for the log."""
     for sid, member in sorted(membership.members.items()):
         yield f"server {sid} {'observes' if member.observer else 'votes'}"

@@ -61,7 +61,7 @@ class ElectionPort:
         self._last: dict[int, bytes] = {}  # the last notification for each server
         self._calling: dict[int, asyncio.Task[None]] = {}
         self._unanswered: dict[int, float] = {}  # since when a member takes calls, and has sent no vote
-        self._told: dict[int, Sequence[Destination]] = {}  # addresses in a greeting, until they are called
+        self._announced: dict[int, Sequence[Destination]] = {}  # addresses in a greeting, until they are called
         self._elsewhere: dict[int, Destination] = {}  # where a member listens, if its line here says otherwise
         self._guests: dict[int, None] = {}  # the oldest first
         self._tasks: set[asyncio.Task[None]] = set()
@@ -113,7 +113,8 @@ class ElectionPort:
         """Connect to a server, unless there is a connection or a call."""
         is_connected = sid in self._lines and self._lines[sid].is_open
         is_called = sid in self._calling and not self._calling[sid].done()
-        if not (is_connected or is_called or self._is_closed) and (sid in self._told or sid in self._known.members):
+        is_known = sid in self._announced or sid in self._known.members
+        if is_known and not (is_connected or is_called or self._is_closed):
             self._calling[sid] = self._spawn(self._call(sid))
 
     async def _call(self, sid: int) -> None:
@@ -145,11 +146,11 @@ class ElectionPort:
         greeting = encode_greeting(Greeting(self._me.sid, own))
         listed = self._listed(sid)
         if not listed:
-            return await self._links.call(self._told.pop(sid, ()), greeting)
+            return await self._links.call(self._announced.pop(sid, ()), greeting)
         try:
             return await self._links.call(listed, greeting)
         except Unreachable as first:
-            others = [place for place in self._told.pop(sid, ()) if place not in listed]
+            others = [place for place in self._announced.pop(sid, ()) if place not in listed]
             if not others:
                 raise
             try:
@@ -213,10 +214,10 @@ class ElectionPort:
             return
         line.close()
         self._hang_up(sid)
-        told = [place for place in addresses if listening_host(place[0]) is not None][:MOST_ADDRESSES]
-        if not told and sid not in self._known.members:
+        usable = [place for place in addresses if listening_host(place[0]) is not None][:MOST_ADDRESSES]
+        if not usable and sid not in self._known.members:
             raise PeerError(f"server {sid} is not in the configuration, and names no address to call back")
-        self._told[sid] = told
+        self._announced[sid] = usable
         self.call(sid)
 
     def _make_room(self, guest: int) -> None:
@@ -228,7 +229,7 @@ class ElectionPort:
             if oldest in self._calling:
                 self._calling.pop(oldest).cancel()
             del self._guests[oldest]
-            for kept in self._last, self._unanswered, self._told:
+            for kept in self._last, self._unanswered, self._announced:
                 kept.pop(oldest, None)
         self._guests[guest] = None
 
@@ -249,7 +250,7 @@ class ElectionPort:
     def _use(self, sid: int, line: Entrance) -> None:
         """Make this the connection to a server, in place of an earlier one."""
         self._hang_up(sid)
-        self._told.pop(sid, None)
+        self._announced.pop(sid, None)
         self._lines[sid] = line
         if line.is_open:
             notice_loss(line.transport, keep_alive=self._links.keep_alive)

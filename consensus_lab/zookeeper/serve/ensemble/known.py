@@ -40,12 +40,12 @@ class Known:
         lines = (each.members.get(sid) for each in (self.active, self.latest))
         return list(dict.fromkeys(place for line in lines if line is not None for place in line.places))
 
-    def later(self, told: str) -> Membership | None:
+    def later(self, text: str) -> Membership | None:
         """Return the configuration in a vote if it is newer than the active one, and reconfiguration is on."""
-        if self.process is None or not told:
+        if self.process is None or not text:
             return None
         try:
-            membership = read_text(told)
+            membership = read_text(text)
         except BadInput:
             return None
         return membership if membership.version > self.active.version and membership.members else None

@@ -49,13 +49,13 @@ class Links:
         self._resolver = Resolver()
         self._accepting: ssl.SSLContext | None = None
         self._calling: Callable[[], ssl.SSLContext | None] = lambda: None
-        told = with_servers(config.settings)
+        tls_settings = with_servers(config.settings)
         if protection.accepts_tls:
-            self._accepting = accepting_context(config, told, reload=protection.reload)
+            self._accepting = accepting_context(config, tls_settings, reload=protection.reload)
         if protection.tls:
-            make = partial(new_context, config, told, calling=True)
+            make = partial(new_context, config, tls_settings, calling=True)
             context = make()
-            self._calling = NewestContext(context, told, make).current if protection.reload else lambda: context
+            self._calling = NewestContext(context, tls_settings, make).current if protection.reload else lambda: context
         if protection.sasl:
             jaas = config.settings.jaas_file
             if jaas is None:

@@ -101,7 +101,7 @@ class Connection(asyncio.Protocol):
         self._out: list[bytes] = []
         self._received: Received | None = None
         self._snap: SNAP | None = None
-        self._told = 0.0  # the time of the last report
+        self._reported_at = 0.0  # the time of the last report
         self._given = 0  # bytes that were given to the transport
         self._sending: asyncio.Task[None] | None = None
         self._reading: asyncio.Task[None] | None = None
@@ -113,7 +113,7 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        self._told = asyncio.get_running_loop().time()
+        self._reported_at = asyncio.get_running_loop().time()
         self._bus.opened(self)
         if self.peer is not None:
             self._bus.adopt(self.peer, self)
@@ -313,8 +313,8 @@ class Connection(asyncio.Protocol):
     def _tell_of_more(self) -> None:
         """Tell the process from time to time that its leader is not silent: a long history may take minutes."""
         now = asyncio.get_running_loop().time()
-        if now - self._told > TELL_EVERY:
-            self._told = now
+        if now - self._reported_at > TELL_EVERY:
+            self._reported_at = now
             self._bus.deliver(self._bus.me, StillComing())
 
     # -- sending -------------------------------------------------------------------------------------------------------

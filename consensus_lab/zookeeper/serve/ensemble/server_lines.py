@@ -73,8 +73,8 @@ def with_own_client_address(settings: Settings, given: Iterable[Property], ensem
     if settings.client_port is not None or settings.client_port_address is not None:
         if ensemble is None:
             return settings
-        told = listening_host(settings.client_port_address)
-        if port != settings.client_port or not (told is None or same_host(told, address)):
+        configured = listening_host(settings.client_port_address)
+        if port != settings.client_port or not (configured is None or same_host(configured, address)):
             where = f"{values['clientPort'].where}: " if "clientPort" in values else ""
             raise BadInput(f"{where}clients are sent elsewhere by {item.key}={item.value}")
     return replace(settings, client_port=port, client_port_address=address)

@@ -78,9 +78,9 @@ def own_parts(layer: type) -> dict[str, Any]:
     """Return the attributes that a class itself defines, including its fields."""
     parts = {name: value for name, value in vars(layer).items() if name not in MADE_BY_PYTHON}
     for name in get_annotations(layer):
-        told = layer.__dict__.get("__dataclass_fields__", {}).get(name)
-        if told is not None and told.default_factory is not MISSING:
-            parts[name] = field(default_factory=told.default_factory)
+        declared = layer.__dict__.get("__dataclass_fields__", {}).get(name)
+        if declared is not None and declared.default_factory is not MISSING:
+            parts[name] = field(default_factory=declared.default_factory)
     return parts
 
 
@@ -101,8 +101,8 @@ def put_upon(server: type[QuorumPeer], layer: type, parts: dict[str, Any]) -> ty
     itself = CellType()  # the cell from which super() without arguments reads its class
     made = {name: rehomed(value, itself) for name, value in parts.items()}
     annotations = {name: kind for name, kind in get_annotations(layer).items() if name in parts}
-    told = {"__module__": layer.__module__, "__doc__": layer.__doc__, "__annotations__": annotations}
-    new: Any = type(layer.__name__, (server,), made | told)
+    namespace = {"__module__": layer.__module__, "__doc__": layer.__doc__, "__annotations__": annotations}
+    new: Any = type(layer.__name__, (server,), made | namespace)
     itself.cell_contents = new
     return dataclass(new) if annotations else new  # type: ignore[no-any-return]
 

@@ -81,7 +81,7 @@ class Control(Looking):
             return list(self._lost)
 
     def take_unaimed(self) -> list[LostAnswer]:
-        """The requests that set a watch and were hit by a loss without a path. Each is told once."""
+        """The requests that set a watch and were hit by a loss without a path. Each is returned once."""
         with self._lock:
             if self.switches.losses:
                 self.lost_answers()
@@ -89,7 +89,7 @@ class Control(Looking):
             return unaimed
 
     def _take(self, order: str) -> list[LostAnswer]:
-        return [LostAnswer(*told) for taken in self._ask_all(order, paused=True).values() for told in taken]
+        return [LostAnswer(*fields) for taken in self._ask_all(order, paused=True).values() for fields in taken]
 
     def waiting_losses(self) -> list[tuple[str, str | None, str | None]]:
         """The calls of `lose_next_answer` whose request has not come yet, as in `Switches`."""
@@ -97,7 +97,8 @@ class Control(Looking):
 
     def passed_requests(self) -> list[str]:
         """The first requests since the last `lose_next_answer` that were not the one it waits for."""
-        return list(dict.fromkeys(each for told in self._ask_all("passed", paused=True).values() for each in told))
+        replies = self._ask_all("passed", paused=True).values()
+        return list(dict.fromkeys(each for reply in replies for each in reply))
 
     def withdraw_losses(self) -> list[tuple[str | None, str | None]]:
         """Lose no more answers. Returns the path and operation of each loss that has not happened."""
@@ -113,7 +114,7 @@ class Control(Looking):
     def expire_session(self, session: object) -> SessionInfo:
         """End a session as if its client had been silent for too long, and return it as it was.
 
-        Afterwards its ephemeral nodes are gone on every server that follows the leader, and their watchers are told.
+        Afterwards its ephemeral nodes are gone on each server that follows the leader, and their watches have fired.
         """
         self.demand_quorum("no session can expire")
         found = self._find(self.id_of(session))
@@ -199,9 +200,9 @@ class Control(Looking):
         for _ in looks(RETURN_WITHIN + min(longer, LONGEST_PAUSE)):
             ids = {each.id for each in self._known_sessions() if awaited in (None, each.id)}
             ids = set() if self.switches.all_cut_off else ids - set(self.switches.cut_off)
-            told = self._ask_all("connections", paused=True).values()
-            alive = {id for _, living, _ in told for id in living}
-            returning = self._expected.keys() | {id for _, _, dropped in told for id in dropped}
+            replies = self._ask_all("connections", paused=True).values()
+            alive = {id for _, living, _ in replies for id in living}
+            returning = self._expected.keys() | {id for _, _, dropped in replies for id in dropped}
             self.given_up = sorted((returning & ids) - alive)
             if not self.given_up:
                 break

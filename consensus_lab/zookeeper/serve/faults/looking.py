@@ -25,7 +25,7 @@ class Looking:
 
     def states(self) -> dict[int, State]:
         """The state of each server that runs and is not paused."""
-        return {sid: State(*told) for sid, told in self._ask_all("state").items()}
+        return {sid: State(*fields) for sid, fields in self._ask_all("state").items()}
 
     def leader(self) -> int | None:
         """The server that leads a majority now. One that is cut off from it does not count, whatever it believes."""
@@ -77,10 +77,10 @@ class Looking:
 
     def _known_sessions(self) -> list[SessionInfo]:
         states = self.states()
-        where = {id: sid for sid, told in self._ask_all("connections", paused=True).items() for id in told[0]}
+        where = {id: sid for sid, reply in self._ask_all("connections", paused=True).items() for id in reply[0]}
         known = self._ask_all("sessions")
         asked = sorted(self._majority(states) or states, key=lambda sid: states[sid].zxid)
-        found = {told[0]: told for sid in asked for told in known.get(sid, ())}
+        found = {fields[0]: fields for sid in asked for fields in known.get(sid, ())}
         return [SessionInfo(id, timeout, where.get(id), tuple(paths)) for id, timeout, paths in sorted(found.values())]
 
     def _side_of(self, sid: int) -> Sequence[int]:
@@ -102,20 +102,20 @@ class Looking:
         leaders = [sid for sid in majority if states[sid].mode in LEADING]
         return not majority or (len(leaders) == 1 and all(states[sid].leader in (None, *leaders) for sid in majority))
 
-    def _ask_all(self, order: str, *told: Any, paused: bool = False) -> dict[int, Any]:
+    def _ask_all(self, order: str, *values: Any, paused: bool = False) -> dict[int, Any]:
         """The answers of the servers that run, by their numbers. Those that are `paused` are asked only if so."""
         answers = {}
         for sid, child in self.children.items():
             if child.runs and (paused or not child.paused):
                 with suppress(Down):
-                    answers[sid] = child.ask(order, *told)
+                    answers[sid] = child.ask(order, *values)
         return answers
 
-    def _ask_majority(self, order: str, *told: Any) -> Iterator[Any]:
+    def _ask_majority(self, order: str, *values: Any) -> Iterator[Any]:
         """The answers of the side that can commit. A leader on another side would only believe that it acts."""
         for sid in self._majority(self.states()):
             with suppress(Down):
-                yield self.children[sid].ask(order, *told)
+                yield self.children[sid].ask(order, *values)
 
     def _wait(self, is_done: Callable[[], bool], otherwise: str) -> None:
         if not any(is_done() for _ in looks(self.patience)):

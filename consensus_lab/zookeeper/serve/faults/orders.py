@@ -133,8 +133,8 @@ class Orders:
 
     # -- the orders ----------------------------------------------------------------------------------------------------
 
-    def _switch(self, *told: Any) -> None:
-        switches = Switches(*told)
+    def _switch(self, *fields: Any) -> None:
+        switches = Switches(*fields)
         WallClock.ahead = switches.ahead
         self._clients.switch(switches)
         if self._links is not None:

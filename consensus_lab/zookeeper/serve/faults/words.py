@@ -40,10 +40,10 @@ class TypedFaults:
     def do(self, word: str, rest: Sequence[str]) -> str:
         """Do one of FAULT_WORDS, and return what to say. This blocks until it is done."""
         try:
-            said: str = getattr(self, f"_{word}")(rest)
+            reply: str = getattr(self, f"_{word}")(rest)
         except (FaultError, TimeoutError) as error:
             return str(error)
-        return said
+        return reply
 
     def is_cut_off(self, sid: int) -> bool:
         """Whether it was cut off from the rest, or the rest has no majority either."""
@@ -53,11 +53,11 @@ class TypedFaults:
     def lasting(self) -> list[str]:
         """The faults of clients that are in force, for the line with the status."""
         switches = self._control.switches
-        told = [f"cut off: {named([hexadecimal(id) for id in switches.cut_off])}"] if switches.cut_off else []
+        parts = [f"cut off: {named([hexadecimal(id) for id in switches.cut_off])}"] if switches.cut_off else []
         if switches.all_cut_off:
-            told = ["cut off: all clients"]
+            parts = ["cut off: all clients"]
         waiting = [request(path, operation) for _, path, operation in self._control.waiting_losses()]
-        return [*told, f"answer still to lose: {named(waiting)}"] if waiting else told
+        return [*parts, f"answer still to lose: {named(waiting)}"] if waiting else parts
 
     @staticmethod
     def tell_of(lost: LostAnswer) -> str:
@@ -101,11 +101,11 @@ class TypedFaults:
             if self._without(servers) == self._apart:
                 return f"the others were cut off from server {servers[0]}: heal one of them, or type heal alone"
             return self._split(self._without(servers))
-        told = [self._split([])] if self._apart and "clients" not in rest else []
+        parts = [self._split([])] if self._apart and "clients" not in rest else []
         if switches.all_cut_off or switches.cut_off:
             self._control.switch(cut_off=(), all_cut_off=False)
-            told.append("all clients can connect again")
-        return "; ".join(told) or "nothing is cut off: nothing to heal"
+            parts.append("all clients can connect again")
+        return "; ".join(parts) or "nothing is cut off: nothing to heal"
 
     def _without(self, servers: Sequence[int]) -> list[list[int]]:
         return [left for group in self._apart if (left := [sid for sid in group if sid not in servers])]
@@ -131,11 +131,11 @@ class TypedFaults:
     def _expire(self, rest: Sequence[str]) -> str:
         every = list(rest) in ALL_CLIENTS
         ids = [each.id for each in self._control.sessions()] if every else [self._session("expire", rest)]
-        told = []
+        parts = []
         for session in map(self._control.expire_session, ids):
             nodes = f"deleted: {named(session.ephemerals)}" if session.ephemerals else "it had no ephemeral node"
-            told.append(f"session {hexadecimal(session.id)} has expired; {nodes}")
-        return "\n".join(told) or "there is no session"
+            parts.append(f"session {hexadecimal(session.id)} has expired; {nodes}")
+        return "\n".join(parts) or "there is no session"
 
     def _drop(self, rest: Sequence[str]) -> str:
         chosen = [self._session("drop", rest)] if rest and list(rest) not in ALL_CLIENTS else []
@@ -160,9 +160,9 @@ class TypedFaults:
             raise FaultError("advance needs a time, as in: advance 60, advance 5 min, or: advance 2 h")
         seconds = float(written[1]) * UNITS[written[2]]
         sessions, nodes = self._control.advance_time(seconds)
-        told = [f"time has moved on by {seconds:,.10g} s"]
-        told += [f"expired: {named([hexadecimal(id) for id in sessions])}" if sessions else "no session has expired"]
-        return "; ".join([*told, f"deleted: {named(nodes)}"] if nodes else told)
+        parts = [f"time has moved on by {seconds:,.10g} s"]
+        parts += [f"expired: {named([hexadecimal(id) for id in sessions])}" if sessions else "no session has expired"]
+        return "; ".join([*parts, f"deleted: {named(nodes)}"] if nodes else parts)
 
     def _session(self, word: str, rest: Sequence[str]) -> int:
         """The session with this id, or the owner of this ephemeral node."""

@@ -73,10 +73,10 @@ class AdminServer:
 
     def _authorize(self, request: Request) -> None:
         """Check that the user in the Authorization header has all rights on the root (Commands.handleAuthorization)."""
-        told = request.headers.get("authorization")
-        if told is None:
+        header = request.headers.get("authorization")
+        if header is None:
             raise Refused(401, "Auth info is missing for the command")
-        scheme, _, token = told.partition(" ")
+        scheme, _, token = header.partition(" ")
         settings, tree = self._server.service.core.settings, self._server.tree
         provider = settings.providers.get(scheme)
         ids = tuple(provider.authenticate((Id("ip", request.address),), token.encode())) if provider else ()
@@ -146,5 +146,5 @@ def in_json(
 
     The indentation is Jackson's (JsonOutputter.java).
     """
-    told = {**facts, "command": name, "error": facts.get("error", error)}
-    return Response(json_text(told).encode(), "application/json", status, headers or {})
+    body = {**facts, "command": name, "error": facts.get("error", error)}
+    return Response(json_text(body).encode(), "application/json", status, headers or {})

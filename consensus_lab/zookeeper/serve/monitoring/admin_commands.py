@@ -106,13 +106,13 @@ def monitor(server: Standalone, request: Request) -> Facts:
 
 
 def set_trace_mask(server: Standalone, request: Request) -> Facts:
-    told = request.query.get("traceMask")
-    if told is None:
+    mask = request.query.get("traceMask")
+    if mask is None:
         return {"error": "setTraceMask requires long traceMask argument"}
     try:
-        server.stats.trace_mask = int(told)
+        server.stats.trace_mask = int(mask)
     except ValueError:
-        return {"error": f"setTraceMask requires long traceMask argument, got {told}"}
+        return {"error": f"setTraceMask requires long traceMask argument, got {mask}"}
     return {"tracemask": server.stats.trace_mask}
 
 
@@ -139,10 +139,10 @@ def server_stats(server: Standalone, request: Request) -> Facts:
         "non_mtlslocal_conn_count": 0,
     }
     response = stats["client_response_stats"]
-    told = {"version": VERSION, "read_only": server.read_only, "server_stats": stats, "client_response": response}
+    facts = {"version": VERSION, "read_only": server.read_only, "server_stats": stats, "client_response": response}
     if (sizes := server.facts.proposal_sizes) is not None:
-        told["proposal_stats"] = {f"{which}_buffer_size": size for which, size in zip(WHICH, sizes, strict=True)}
-    return told | {"node_count": server.tree.node_count}
+        facts["proposal_stats"] = {f"{which}_buffer_size": size for which, size in zip(WHICH, sizes, strict=True)}
+    return facts | {"node_count": server.tree.node_count}
 
 
 def stats(server: Standalone, request: Request) -> Facts:
@@ -174,26 +174,26 @@ def done(doing: Callable[[Standalone], object]) -> Run:
     return run
 
 
-def told(telling: Callable[[Standalone], Facts]) -> Run:
+def query(read: Callable[[Standalone], Facts]) -> Run:
     """Make a command that only returns results."""
-    return lambda server, request: telling(server)
+    return lambda server, request: read(server)
 
 
 LIST = (
     Command(("connection_stat_reset", "crst"), done(lambda server: server.stats.reset_connections())),
     Command(("configuration", "conf", "config"), configuration),
     Command(("connections", "cons"), connections),
-    Command(("hash",), told(lambda server: {"digests": [digest_facts(*pair) for pair in server.stats.digests]})),
-    Command(("dirs",), told(lambda s: {"datadir_size": s.stats.data_dir_size, "logdir_size": s.stats.log_dir_size})),
+    Command(("hash",), query(lambda server: {"digests": [digest_facts(*pair) for pair in server.stats.digests]})),
+    Command(("dirs",), query(lambda s: {"datadir_size": s.stats.data_dir_size, "logdir_size": s.stats.log_dir_size})),
     Command(("dump",), dump),
-    Command(("environment", "env", "envi"), told(lambda server: dict(environment())), needs_server=False),
+    Command(("environment", "env", "envi"), query(lambda server: dict(environment())), needs_server=False),
     Command(
-        ("get_trace_mask", "gtmk"), told(lambda server: {"tracemask": server.stats.trace_mask}), needs_server=False
+        ("get_trace_mask", "gtmk"), query(lambda server: {"tracemask": server.stats.trace_mask}), needs_server=False
     ),
-    Command(("initial_configuration", "icfg"), told(lambda s: {"initial_configuration": s.config.initial})),
-    Command(("is_read_only", "isro"), told(lambda server: {"read_only": server.read_only})),
+    Command(("initial_configuration", "icfg"), query(lambda s: {"initial_configuration": s.config.initial})),
+    Command(("is_read_only", "isro"), query(lambda server: {"read_only": server.read_only})),
     Command(("last_snapshot", "lsnp"), last_snapshot),
-    Command(("leader", "lead"), told(lambda server: server.facts.leader())),
+    Command(("leader", "lead"), query(lambda server: server.facts.leader())),
     Command(("monitor", "mntr"), monitor, needs_server=False),
     Command(("observer_connection_stat_reset", "orst"), done(lambda server: None)),
     Command(("ruok",), done(lambda server: None)),
@@ -201,15 +201,15 @@ LIST = (
     Command(("server_stats", "srvr"), server_stats),
     Command(("stats", "stat"), stats),
     Command(("stat_reset", "srst"), done(lambda server: server.stats.reset())),
-    Command(("observers", "obsr"), told(lambda server: server.facts.observers())),
+    Command(("observers", "obsr"), query(lambda server: server.facts.observers())),
     Command(("system_properties", "sysp"), system_properties, needs_server=False),
-    Command(("voting_view",), told(lambda server: server.facts.voting_view())),
+    Command(("voting_view",), query(lambda server: server.facts.voting_view())),
     Command(
-        ("watches", "wchc"), told(lambda s: {"session_id_to_watched_paths": by_text(s.stats.watches_by_session())})
+        ("watches", "wchc"), query(lambda s: {"session_id_to_watched_paths": by_text(s.stats.watches_by_session())})
     ),
-    Command(("watches_by_path", "wchp"), told(lambda s: {"path_to_session_ids": by_text(s.stats.watches_by_path())})),
+    Command(("watches_by_path", "wchp"), query(lambda s: {"path_to_session_ids": by_text(s.stats.watches_by_path())})),
     Command(("watch_summary", "wchs"), watch_summary),
-    Command(("zabstate",), told(lambda server: server.facts.zab_state()), needs_server=False),
+    Command(("zabstate",), query(lambda server: server.facts.zab_state()), needs_server=False),
 )
 COMMANDS = {name: command for command in LIST for name in command.names}
 LINKS = [command.names[0] for command in LIST] + ["snapshot", "restore"]

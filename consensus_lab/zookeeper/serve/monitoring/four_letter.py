@@ -63,8 +63,8 @@ Answer = Callable[["Standalone", "Client"], str]
 
 def allowed_words(whitelist: tuple[str, ...] | None, *, read_only_mode: bool) -> frozenset[str]:
     """The words that are answered: always ``srvr``, and those in 4lw.commands.whitelist."""
-    told = set(whitelist or ())
-    words = set(WORDS) | {"stmk"} if "*" in told else told
+    listed = set(whitelist or ())
+    words = set(WORDS) | {"stmk"} if "*" in listed else listed
     return frozenset(words | {"srvr"} | ({"isro"} if read_only_mode else set()))
 
 
@@ -79,13 +79,13 @@ def answer(server: Standalone, client: Client, word: bytes, rest: bytes) -> byte
         return f"{name} is not executed because it is not in the whitelist.\n".encode()
     server.stats.note_word(client)
     if name == "stmk":
-        told = set_mask(server, rest)
+        text = set_mask(server, rest)
     elif not server.serving and name not in UNCONDITIONAL:
-        told = f"{NOT_SERVING}\n"
+        text = f"{NOT_SERVING}\n"
     else:
-        told = WORDS[name](server, client)
+        text = WORDS[name](server, client)
     server.stats.note_word_answered()
-    return told.encode()
+    return text.encode()
 
 
 def set_mask(server: Standalone, rest: bytes) -> str:
@@ -151,12 +151,12 @@ def dirs(server: Standalone, client: Client) -> str:
 
 def dump(server: Standalone, client: Client) -> str:
     """List the sessions by expiry time, their ephemeral nodes, and the connections."""
-    told = f"SessionTracker dump:\n{sessions(server)}ephemeral nodes dump:\n"
+    text = f"SessionTracker dump:\n{sessions(server)}ephemeral nodes dump:\n"
     ephemerals = {session: paths for session, paths in server.tree.ephemerals.items() if paths}
-    told += f"Sessions with Ephemerals ({len(ephemerals)}):\n"
+    text += f"Sessions with Ephemerals ({len(ephemerals)}):\n"
     for session, paths in ephemerals.items():
-        told += f"0x{hexadecimal(session)}:\n" + "".join(f"\t{path}\n" for path in paths)
-    return f"{told}Connections dump:\nConnections {sets(server.stats.connection_sets(client.port))}"
+        text += f"0x{hexadecimal(session)}:\n" + "".join(f"\t{path}\n" for path in paths)
+    return f"{text}Connections dump:\nConnections {sets(server.stats.connection_sets(client.port))}"
 
 
 def sessions(server: Standalone) -> str:
@@ -170,22 +170,22 @@ def sessions(server: Standalone) -> str:
         return sets({at: [f"0x{hexadecimal(s.id)}" for s in bucket if s.local is local] for at, bucket in buckets})
 
     with_local = server.service.core.settings.local_sessions
-    told = f"Local Session {listed(local=True)}" if with_local else ""
+    text = f"Local Session {listed(local=True)}" if with_local else ""
     if server.mode in ("standalone", "leader"):
-        return f"{told}{'Global ' if with_local else ''}Session {listed(local=False)}"
+        return f"{text}{'Global ' if with_local else ''}Session {listed(local=False)}"
     known = sorted(server.database.sessions.items())
-    told += f"Global Sessions({len(known)}):\n"
-    return told + "".join(f"0x{hexadecimal(session)}\t{timeout}ms\n" for session, timeout in known)
+    text += f"Global Sessions({len(known)}):\n"
+    return text + "".join(f"0x{hexadecimal(session)}\t{timeout}ms\n" for session, timeout in known)
 
 
 def sets(buckets: dict[int, list[str]]) -> str:
     """Format the buckets of an expiry queue, whose times are on the monotonic clock (ExpiryQueue.dump)."""
-    told = f"Sets ({len(buckets)})/({sum(map(len, buckets.values()))}):\n"
+    text = f"Sets ({len(buckets)})/({sum(map(len, buckets.values()))}):\n"
     offset = time.time() * 1000 - time.monotonic() * 1000
     for expiry in sorted(buckets):
-        told += f"{len(buckets[expiry])} expire at {date(expiry + offset)}:\n"
-        told += "".join(f"\t{line}\n" for line in buckets[expiry])
-    return told
+        text += f"{len(buckets[expiry])} expire at {date(expiry + offset)}:\n"
+        text += "".join(f"\t{line}\n" for line in buckets[expiry])
+    return text
 
 
 def envi(server: Standalone, client: Client) -> str:
@@ -252,17 +252,17 @@ def stat(server: Standalone, client: Client) -> str:
 
 
 def wchc(server: Standalone, client: Client) -> str:
-    told = ""
+    text = ""
     for session, paths in server.stats.watches_by_session():
-        told += f"0x{hexadecimal(session)}\n" + "".join(f"\t{path}\n" for path in paths)
-    return f"{told}\n"
+        text += f"0x{hexadecimal(session)}\n" + "".join(f"\t{path}\n" for path in paths)
+    return f"{text}\n"
 
 
 def wchp(server: Standalone, client: Client) -> str:
-    told = ""
+    text = ""
     for path, sessions in server.stats.watches_by_path():
-        told += f"{path}\n" + "".join(f"\t0x{hexadecimal(session)}\n" for session in sessions)
-    return f"{told}\n"
+        text += f"{path}\n" + "".join(f"\t0x{hexadecimal(session)}\n" for session in sessions)
+    return f"{text}\n"
 
 
 def wchs(server: Standalone, client: Client) -> str:

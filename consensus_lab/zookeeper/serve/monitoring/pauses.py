@@ -20,7 +20,7 @@ class PauseMonitor:
 
     def __init__(self, settings: Settings, metrics: Metrics) -> None:
         self._interval = settings.pause_interval / 1000
-        self._told, self._warned = settings.pause_logged, settings.pause_warned
+        self._logged, self._warned = settings.pause_logged, settings.pause_warned
         self._pauses = metrics.summaries["jvm_pause_time_ms"]
         self._loop = asyncio.get_running_loop()
         self._next: asyncio.TimerHandle | None = None
@@ -35,6 +35,6 @@ class PauseMonitor:
     def _wake(self, due: float) -> None:
         pause = max(int((self._loop.time() - due) * 1000), 0)
         self._pauses.add(pause)
-        if pause > self._told:
+        if pause > self._logged:
             LOG.log(logging.WARNING if pause > self._warned else logging.INFO, "the server was paused for %d ms", pause)
         self.start()

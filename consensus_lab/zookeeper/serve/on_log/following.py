@@ -167,8 +167,8 @@ class FollowingLog:
                 yield Submit(asked, write) if runs else Recorded(me, write)
             case "sides", sides:
                 yield from links(sides)
-            case "warns", told:
-                self.captions.setdefault(self._steps, []).append(told)
+            case "warns", warning:
+                self.captions.setdefault(self._steps, []).append(warning)
             case ("paused" | "resumed",):
                 yield Pause(me) if kind == "paused" else Resume(me)
             case ("down",):

@@ -48,7 +48,7 @@ class LogBus(TcpBus):
         try:
             super().send(sender, to, message)
         except TooLongError:
-            told = tr(
+            warning = tr(
                 "{server} cannot send {message} to {peer}: a message may have at most {most} MB. It is lost with its "
                 "connection. Send a long log in parts.",
                 server=self.me,
@@ -56,7 +56,7 @@ class LogBus(TcpBus):
                 peer=to,
                 most=LONGEST >> 20,
             )
-            self._warn(told)
+            self._warn(warning)
             self._lose(self.links[to])
 
 

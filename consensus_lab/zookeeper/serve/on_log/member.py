@@ -222,9 +222,9 @@ class LogMember(Standalone):
         elif type(event) is Refused:
             self._warn(f"{self._me} {sentence(event)}")
 
-    def _warn(self, told: str) -> None:
-        if self._recorder.warn(told):
-            LOG.warning("%s", told)
+    def _warn(self, warning: str) -> None:
+        if self._recorder.warn(warning):
+            LOG.warning("%s", warning)
 
     def _apply(self) -> None:
         """Apply what was delivered, answer the clients, and submit what has gathered meanwhile."""

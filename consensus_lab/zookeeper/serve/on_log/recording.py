@@ -80,12 +80,12 @@ class Recorder:
     def end(self) -> None:
         self.write("down")
 
-    def warn(self, told: str) -> bool:
+    def warn(self, warning: str) -> bool:
         """Record a warning, unless it is known. Returns whether it was new."""
-        is_new = told not in self._warned and len(self._warned) < MOST_WARNINGS
+        is_new = warning not in self._warned and len(self._warned) < MOST_WARNINGS
         if is_new:
-            self._warned.add(told)
-            append(self._path, "warns", told)
+            self._warned.add(warning)
+            append(self._path, "warns", warning)
         return is_new
 
     def show(self, role: str, core: LogServer) -> None:
@@ -105,9 +105,9 @@ class Recorder:
                     self._written[path] = None
             core.recent.clear()
             self._written = dict.fromkeys([path for path in self._written if path and path in tree.nodes][-64:])
-            server, told = address_of(origin >> 56) if origin else "", deed(txn, header.type)[:LONGEST_DEED]
+            server, summary = address_of(origin >> 56) if origin else "", deed(txn, header.type)[:LONGEST_DEED]
             znodes = list(_znodes(tree, _filled(tree, list(self._written)[-MOST_ZNODES:])))
-            self.write("wrote", header.zxid, index, server, told, znodes, len(tree.nodes) - BUILT_IN)
+            self.write("wrote", header.zxid, index, server, summary, znodes, len(tree.nodes) - BUILT_IN)
         if self._shown != (role, tree.last_processed_zxid):
             self._shown = role, tree.last_processed_zxid
             self.write("is", *self._shown)

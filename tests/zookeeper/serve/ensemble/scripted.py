@@ -48,7 +48,7 @@ async def reach(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
             return await asyncio.open_connection(LOOPBACK, port)
 
 
-class Line:
+class PeerConnection:
     """One connection on the quorum port, with a test at the other end. `heard` keeps all messages."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -98,7 +98,7 @@ class Line:
         self._writer.close()
 
 
-class Ensemble:
+class ScriptedEnsemble:
     """Three voters and the observer 4. Server `ours` is real, and the test plays the others."""
 
     def __init__(self, folder: Path, ours: int, *lines: str) -> None:
@@ -151,15 +151,15 @@ class Ensemble:
 
     # -- learners ------------------------------------------------------------------------------------------------------
 
-    async def call(self) -> Line:
+    async def call(self) -> PeerConnection:
         """Connect to the quorum port of our server."""
-        line = Line(*await reach(self.quorum[self.ours]))
+        line = PeerConnection(*await reach(self.quorum[self.ours]))
         self.ending.callback(line.close)
         return line
 
     async def follow(
         self, sid: int, info: type[m.FOLLOWERINFO] | type[m.OBSERVERINFO] = m.FOLLOWERINFO, last: Zxid = m.ZERO
-    ) -> Line:
+    ) -> PeerConnection:
         """Follow our server as a correct learner does whose last transaction is this one."""
         line = await self.call()
         line.say(info(Zxid(last.epoch, 0), sid, 0))
@@ -174,18 +174,18 @@ class Ensemble:
 
     # -- a leader ------------------------------------------------------------------------------------------------------
 
-    async def elect(self, leader: int) -> asyncio.Queue[Line]:
+    async def elect(self, leader: int) -> asyncio.Queue[PeerConnection]:
         """Play this leader, and let it vote for itself. Every connection of our server comes into the queue."""
         learners = await self.learners(leader)
         await self.vote(leader, leader)
         return learners
 
-    async def learners(self, leader: int) -> asyncio.Queue[Line]:
+    async def learners(self, leader: int) -> asyncio.Queue[PeerConnection]:
         """Listen as this leader. Every connection of our server comes into the queue."""
-        lines: asyncio.Queue[Line] = asyncio.Queue()
+        lines: asyncio.Queue[PeerConnection] = asyncio.Queue()
 
         def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            line = Line(reader, writer)
+            line = PeerConnection(reader, writer)
             self.ending.callback(line.close)
             lines.put_nowait(line)
 
@@ -208,13 +208,13 @@ class Ensemble:
         return await asyncio.to_thread(ask)
 
 
-async def lead(line: Line, epoch: int, sync: m.DIFF | m.TRUNC | bytes = NOTHING_NEW) -> None:
+async def lead(line: PeerConnection, epoch: int, sync: m.DIFF | m.TRUNC | bytes = NOTHING_NEW) -> None:
     """Lead our server into an epoch, as a correct leader without any transactions does."""
     await lead_until_it_serves(line, epoch, sync)
     await line.hear(m.ACK)
 
 
-async def lead_until_it_serves(line: Line, epoch: int, sync: m.DIFF | m.TRUNC | bytes) -> None:
+async def lead_until_it_serves(line: PeerConnection, epoch: int, sync: m.DIFF | m.TRUNC | bytes) -> None:
     """The same, but do not wait until our server has applied everything."""
     await line.hear(m.FOLLOWERINFO, m.OBSERVERINFO)
     line.say(m.LEADERINFO(Zxid(epoch, 0)))
@@ -225,9 +225,9 @@ async def lead_until_it_serves(line: Line, epoch: int, sync: m.DIFF | m.TRUNC | 
 
 
 @asynccontextmanager
-async def playing(folder: Path, ours: int, *lines: str) -> AsyncIterator[Ensemble]:
+async def playing(folder: Path, ours: int, *lines: str) -> AsyncIterator[ScriptedEnsemble]:
     """Start our server, and end it afterwards. It must not fail meanwhile."""
-    ensemble = Ensemble(folder, ours, *lines)
+    ensemble = ScriptedEnsemble(folder, ours, *lines)
     async with asyncio.timeout(PATIENCE):
         try:
             await ensemble.member.start()

@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.serve.ensemble.network import callers
 from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
 from tests.ports import free_ports
 from tests.zookeeper.serve.authority import Authority
-from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, lead, playing, reach
+from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_election_port import until, with_sasl
 
 BEGINNINGS = {
@@ -32,7 +32,7 @@ BEGINNINGS = {
 
 
 @asynccontextmanager
-async def port_of(folder: Path, name: str, *lines: str) -> AsyncIterator[tuple[Ensemble, int, Callers]]:
+async def port_of(folder: Path, name: str, *lines: str) -> AsyncIterator[tuple[ScriptedEnsemble, int, Callers]]:
     """Our server in the role in which this port takes callers, the port's number, and its callers."""
     (masters,) = free_ports(1)
     async with playing(folder, 3 if name == "quorum" else 1, f"observerMasterPort={masters}", *lines) as ensemble:
@@ -49,13 +49,13 @@ async def port_of(folder: Path, name: str, *lines: str) -> AsyncIterator[tuple[E
             yield ensemble, ensemble.election[1], ours._election.callers
 
 
-async def call(ensemble: Ensemble, port: int) -> Line:
-    line = Line(*await reach(port))
+async def call(ensemble: ScriptedEnsemble, port: int) -> PeerConnection:
+    line = PeerConnection(*await reach(port))
     ensemble.ending.callback(line.close)
     return line
 
 
-async def trickle(line: Line) -> None:
+async def trickle(line: PeerConnection) -> None:
     while not line._writer.is_closing():
         line.say(b"a")
         await asyncio.sleep(0.01)

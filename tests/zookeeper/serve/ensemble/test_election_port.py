@@ -30,7 +30,7 @@ from consensus_lab.zookeeper.serve.ensemble.authentication import Login, exchang
 from consensus_lab.zookeeper.serve.ensemble.network import search
 from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble import scripted
-from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, Ensemble, playing, reach
+from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, ScriptedEnsemble, playing, reach
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 JAAS = """
@@ -56,7 +56,7 @@ async def until(happened: Callable[[], object]) -> None:
         await asyncio.sleep(0.002)
 
 
-async def calls_at(ensemble: Ensemble, port: int) -> asyncio.Queue[Streams]:
+async def calls_at(ensemble: ScriptedEnsemble, port: int) -> asyncio.Queue[Streams]:
     """Listen at a port. Every call of our server comes into the queue, after its greeting."""
     calls: asyncio.Queue[Streams] = asyncio.Queue()
 
@@ -71,7 +71,7 @@ async def calls_at(ensemble: Ensemble, port: int) -> asyncio.Queue[Streams]:
     return calls
 
 
-async def greet(ensemble: Ensemble, sid: int, port: int = 1, host: str = LOOPBACK) -> Streams:
+async def greet(ensemble: ScriptedEnsemble, sid: int, port: int = 1, host: str = LOOPBACK) -> Streams:
     """Call our server as this one, which says that it listens at this port."""
     reader, writer = await reach(ensemble.election[ensemble.ours])
     ensemble.ending.callback(writer.close)
@@ -89,7 +89,7 @@ async def ended(reader: asyncio.StreamReader) -> None:
         await reader.read()
 
 
-async def lead(ensemble: Ensemble) -> None:
+async def lead(ensemble: ScriptedEnsemble) -> None:
     """Make our server 3 the leader of server 2. From then on it calls nobody by itself."""
     await ensemble.vote(2, 3)
     await until(lambda: ensemble.member.process.state is State.LEADING)

@@ -17,7 +17,7 @@ from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import progress
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.quorum.test_catching_up import Load
-from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, playing
+from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, playing
 from tests.zookeeper.serve.ensemble.test_memory import EPOCH, NEWLEADER, writes
 from tests.zookeeper.serve.ensemble.test_operators_log import Log, log, until
 
@@ -36,7 +36,7 @@ def tree_with(size: int) -> bytes:
     return b"".join(body_of(database))
 
 
-async def accepted(calls: asyncio.Queue[Line]) -> Line:
+async def accepted(calls: asyncio.Queue[PeerConnection]) -> PeerConnection:
     """Take our server's next call, up to the point where it is sent what it lacks."""
     line = await calls.get()
     await line.hear(m.FOLLOWERINFO)
@@ -45,7 +45,7 @@ async def accepted(calls: asyncio.Queue[Line]) -> Line:
     return line
 
 
-async def emptied(ensemble: Ensemble, sid: int, info: type[m.FOLLOWERINFO | m.OBSERVERINFO]) -> Line:
+async def emptied(ensemble: ScriptedEnsemble, sid: int, info: type[m.FOLLOWERINFO | m.OBSERVERINFO]) -> PeerConnection:
     """Ask our server for the whole tree."""
     line = await ensemble.call()
     line.say(info(m.Zxid(-1, 0), sid, 0))

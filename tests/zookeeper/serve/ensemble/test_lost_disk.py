@@ -16,7 +16,7 @@ from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import files
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from consensus_lab.zookeeper.serve.errors import ServeError
-from tests.zookeeper.serve.ensemble.scripted import Ensemble, HungUp, Line, lead, playing
+from tests.zookeeper.serve.ensemble.scripted import HungUp, PeerConnection, ScriptedEnsemble, lead, playing
 
 pytestmark = pytest.mark.long
 
@@ -25,7 +25,7 @@ LAST = Zxid(1, 9)
 TREE = packet(15, 1 << 32 | 9) + b"".join(body_of(Database())) + SIGNATURE
 
 
-async def join(ensemble: Ensemble) -> Line:
+async def join(ensemble: ScriptedEnsemble) -> PeerConnection:
     """Tell server 1 that server 3 leads and server 2 follows. Return its connection to the leader."""
     learners = await ensemble.learners(3)
     for sender, state in ("n2", State.FOLLOWING), ("n3", State.LEADING):

@@ -36,7 +36,7 @@ from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateTxn, SetDataTxn
 from tests.patience import PATIENCE
 from tests.zookeeper.memory import peak
-from tests.zookeeper.serve.ensemble.scripted import Ensemble, Line, lead, playing
+from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, lead, playing
 from tests.zookeeper.serve.ensemble.test_files import leader
 
 SIZE = 20_000  # bytes of each write
@@ -154,7 +154,7 @@ def disk(monkeypatch: pytest.MonkeyPatch) -> Iterator[Disk]:
     disk.works.set()
 
 
-async def greeted(learners: asyncio.Queue[Line]) -> tuple[Line, Zxid]:
+async def greeted(learners: asyncio.Queue[PeerConnection]) -> tuple[PeerConnection, Zxid]:
     """Return the next connection of our server, which now waits for the history, and its last zxid."""
     line = await learners.get()
     await line.hear(m.FOLLOWERINFO)
@@ -162,7 +162,7 @@ async def greeted(learners: asyncio.Queue[Line]) -> tuple[Line, Zxid]:
     return line, (await line.hear(m.ACKEPOCH)).zxid
 
 
-def version(ensemble: Ensemble) -> int:
+def version(ensemble: ScriptedEnsemble) -> int:
     node = ensemble.member.process.history.application.database.tree.nodes.get("/a")
     return node.version if node else -1
 
@@ -274,7 +274,7 @@ def test_a_large_tree_makes_room_for_the_leaders_and_returns_if_the_leader_is_lo
 # -- a leader ----------------------------------------------------------------------------------------------------------
 
 
-async def followed(ensemble: Ensemble) -> None:
+async def followed(ensemble: ScriptedEnsemble) -> None:
     """Let our server lead two followers that acknowledge everything."""
     await ensemble.vote(1, 3)
     for sid in (1, 2):

@@ -12,13 +12,13 @@ from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.observer_master import ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.packets import encode_packet
 from tests.ports import free_ports
-from tests.zookeeper.serve.ensemble.scripted import Ensemble, HungUp, Line, lead, playing, reach
+from tests.zookeeper.serve.ensemble.scripted import HungUp, PeerConnection, ScriptedEnsemble, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation
 
 
-async def observe(ensemble: Ensemble, port: int, last: Zxid) -> Line:
+async def observe(ensemble: ScriptedEnsemble, port: int, last: Zxid) -> PeerConnection:
     """Follow our server as the observer 4, until the server is about to say what the observer lacks."""
-    observer = Line(*await reach(port))
+    observer = PeerConnection(*await reach(port))
     ensemble.ending.callback(observer.close)
     observer.say(m.OBSERVERINFO(Zxid(2, 0), 4, 0))
     await observer.hear(m.LEADERINFO)

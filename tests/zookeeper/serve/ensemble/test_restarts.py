@@ -15,13 +15,13 @@ from consensus_lab.zookeeper.quorum.batches import Acks
 from consensus_lab.zookeeper.quorum.packets import packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
-from tests.zookeeper.serve.ensemble.scripted import HungUp, Line, lead, playing
+from tests.zookeeper.serve.ensemble.scripted import HungUp, PeerConnection, lead, playing
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation
 
 pytestmark = pytest.mark.long
 
 
-async def follow_and_log(learners: asyncio.Queue[Line]) -> None:
+async def follow_and_log(learners: asyncio.Queue[PeerConnection]) -> None:
     """Lead the follower into epoch 1, and let it log a transaction."""
     line = await learners.get()
     await lead(line, 1)

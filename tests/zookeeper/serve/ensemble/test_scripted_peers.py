@@ -32,7 +32,7 @@ from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateTxn
 from tests.patience import PATIENCE
-from tests.zookeeper.serve.ensemble.scripted import Line, lead, playing, reach
+from tests.zookeeper.serve.ensemble.scripted import PeerConnection, lead, playing, reach
 from tests.zookeeper.serve.wire import OPEN
 
 UNKNOWN = packet(99, 0)
@@ -102,7 +102,7 @@ def proposed(heard: list[Any]) -> Iterator[Zxid]:
             yield from (txn.zxid for txn in word.txns)
 
 
-def check_commits(follower: Line) -> None:
+def check_commits(follower: PeerConnection) -> None:
     """Apache's follower exits if a commit is not for the next proposal."""
     commits, proposals = list(committed(follower.heard)), list(proposed(follower.heard))
     assert commits
