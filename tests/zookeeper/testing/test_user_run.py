@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from consensus_lab.zookeeper.connect.answer import Answer, FutureAnswer
+from consensus_lab.zookeeper.connect.answer import Answer
 from consensus_lab.zookeeper.testing.user_run import UserRun, _may_ask, last_session_of
 from tests.patience import PATIENCE
 
@@ -24,8 +24,8 @@ class PublicPart:
         return self.description
 
 
-@pytest.mark.parametrize(("kind", "counts"), [(Answer, True), (FutureAnswer, True), (asyncio.Future, False)])
-def test_a_task_counts_if_it_waits_for_any_kind_of_answer(kind: type, counts: bool) -> None:
+@pytest.mark.parametrize(("kind", "counts"), [(Answer, True), (asyncio.Future, False)])
+def test_a_task_counts_if_it_waits_for_an_answer(kind: type, counts: bool) -> None:
     async def story() -> bool:
         awaited, waits = kind(), asyncio.Event()
 
