@@ -18,7 +18,7 @@ class Ending:
 
     status: str  # fail, unjudged or absent
     message: str
-    suspect: str = ""  # the kind of error, if the grader may be at fault: see `grading.control`
+    suspect: str = ""  # the kind of error, if the grader may be at fault: see `grading.same_marks.control`
     is_skipped: bool = False  # an earlier test of its exercise has ended the process
 
 

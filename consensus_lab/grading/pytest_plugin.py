@@ -1,7 +1,7 @@
 """The pytest plugin of the lessons: points, the student's classes, limits, and a log for the grader.
 
 A lesson's conftest.py loads it for plain `pytest`, and `consensus-lab grade` with ``-p``. It is no entry point, so that
-no other pytest run ever meets it. `grading.grade` makes the report from the log; for plain pytest, see `plain_pytest`.
+no other pytest run ever meets it. `grading.grade` makes the report from the log; for plain pytest, see `same_marks`.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ from typing import Any
 import pytest
 
 from consensus_lab.grading.child_process import TIME_IS_UP
-from consensus_lab.grading.control import suspect_error
 from consensus_lab.grading.credit.guard import Guard
 from consensus_lab.grading.credit.orders import Orders, take_orders
 from consensus_lab.grading.credit.signed_log import SignedLog
 from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
 from consensus_lab.grading.first_failure import is_promise, title
-from consensus_lab.grading.imports import import_ahead, import_from_source
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
-from consensus_lab.grading.plain_pytest import PlainRun
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.projects.guards import GUARDS, guarding
 from consensus_lab.grading.promises import HYPOTHESIS
+from consensus_lab.grading.same_marks.control import suspect_error
+from consensus_lab.grading.same_marks.imports import import_ahead, import_from_source
+from consensus_lab.grading.same_marks.plain_pytest import PlainRun
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.grading.servers import has_server
 from consensus_lab.grading.submission import NoClass, Submission, Unloadable, load

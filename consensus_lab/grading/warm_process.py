@@ -28,7 +28,7 @@ from typing import IO, NoReturn
 
 from consensus_lab.grading.child_process import Running, Start, end_group, started, surroundings
 from consensus_lab.grading.grade import PLUGIN
-from consensus_lab.grading.imports import import_ahead
+from consensus_lab.grading.same_marks.imports import import_ahead
 from consensus_lab.language.catalogue import choose
 
 KILLED = -9

@@ -14,7 +14,6 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.grading import probes
 from consensus_lab.grading.credit.insides import JUDGES
 from consensus_lab.grading.findings import NotJudged
 from consensus_lab.grading.grade import grade
@@ -23,6 +22,8 @@ from consensus_lab.grading.promises import HYPOTHESIS, pools
 from consensus_lab.grading.promises.backlog import works_off
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.reports import gradescope, junit
+from consensus_lab.grading.same_marks import probes
+from consensus_lab.grading.same_marks.control import our_answer
 from consensus_lab.grading.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 
@@ -135,6 +136,15 @@ def test_every_command_ends_with_3_if_a_library_is_missing(solved: Workbook, tmp
     assert (ran.returncode, "not judged, because" in ran.stdout) == (3, True), ran.stdout
 
 
+@pytest.mark.parametrize("solution", [[], [SOLUTIONS]])
+def test_a_project_whose_other_lessons_are_not_installed_is_tried_as_shipped(tmp_path: Path, solution: list[str]):
+    project = find_lesson("23")
+    for name in ("test_exercise.py", "exercise.py", *solution):
+        (tmp_path / name).write_text(project.read(name).replace('"21_log"', '"99_gone"'), "utf-8")
+    (tmp_path / "ours").mkdir()
+    assert our_answer(Lesson(tmp_path), tmp_path / "ours").text == Lesson(tmp_path).read("exercise.py")
+
+
 # -- the insides of Python and of libraries ----------------------------------------------------------------------------
 
 
@@ -154,7 +164,7 @@ def test_the_probes_notice_a_python_that_ignores_them(monkeypatch: pytest.Monkey
 
 @long
 def test_marks_for_credit_are_not_given_without_tripwires(graded, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    broken(tmp_path, monkeypatch, "from consensus_lab.grading import probes; probes.TRIPWIRES = False")
+    broken(tmp_path, monkeypatch, "from consensus_lab.grading.same_marks import probes; probes.TRIPWIRES = False")
     report = grade(Workbook(Lesson(tmp_path), tmp_path / SOLUTIONS), strict=True)
     assert {result.status for result in report.results} == {"unjudged"}
 

@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
-from consensus_lab.grading.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON
+from consensus_lab.grading.same_marks.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
 pytestmark = pytest.mark.long

@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from types import ModuleType
 
-from consensus_lab.grading import probes
 from consensus_lab.grading.credit.callers import Callers
 from consensus_lab.grading.credit.insides import Originals
 from consensus_lab.grading.credit.library_use import LibraryUse
@@ -14,6 +13,7 @@ from consensus_lab.grading.credit.other_user import become
 from consensus_lab.grading.credit.refusals import Refusals
 from consensus_lab.grading.credit.signed_log import SignedLog
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.same_marks import probes
 from consensus_lab.language.sentences import tr
 
 MOST_MARKS = 20

@@ -21,11 +21,11 @@ from pkgutil import resolve_name
 from types import FrameType, FunctionType, ModuleType
 
 from consensus_lab.check import Exploration
-from consensus_lab.grading import probes
 from consensus_lab.grading.credit.callers import Callers
 from consensus_lab.grading.credit.orders import Orders
 from consensus_lab.grading.credit.tripwires import add_tripwire, methods_named
 from consensus_lab.grading.predictions import Prediction, Story
+from consensus_lab.grading.same_marks import probes
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.kernel import Process
 

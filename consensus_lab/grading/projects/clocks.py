@@ -15,8 +15,8 @@ from typing import Any
 from consensus_lab.check.lint import Finding, lint_source
 from consensus_lab.check.lint.rules import CLOCK, DICE
 from consensus_lab.check.lint.source import assignments
-from consensus_lab.grading import probes
 from consensus_lab.grading.projects.lines import Text, mentions, place
+from consensus_lab.grading.same_marks import probes
 from consensus_lab.language.sentences import tr
 
 READS_A_CLOCK = (

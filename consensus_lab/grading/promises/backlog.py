@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from consensus_lab.grading import probes
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.trial import Broken, Trial
+from consensus_lab.grading.same_marks import probes
 from consensus_lab.language.sentences import tr
 
 LONG = 300

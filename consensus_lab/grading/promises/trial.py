@@ -105,7 +105,7 @@ class Trial:
         headline = tr("{rule} fails {when}: {claim}", rule=self.rule, when=self._when(), claim=what)
         lines = [*self._listed(), *self._printed(), *(() if endless else self._look(headline))]
         failure = (NeverEnds if endless else Refuted)("\n".join([headline, *(f"  {line}" for line in lines)]))
-        failure.__context__ = error  # for `grading.control`
+        failure.__context__ = error  # for `grading.same_marks.control`
         return failure
 
     def _when(self) -> str:

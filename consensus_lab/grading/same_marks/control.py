@@ -14,6 +14,7 @@ from __future__ import annotations
 import re
 import traceback
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from types import FrameType
 
@@ -25,6 +26,7 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput
 
 FAULT = (
     "not judged: this test fails without your code, too, so the fault is in the grader or in a library ({error}). "
@@ -80,8 +82,10 @@ def our_answer(lesson: Lesson, folder: Path) -> Workbook:
     from consensus_lab.grading.projects.bank import Answer, hand_in  # it imports `grade`, which imports this module
 
     is_solved = (lesson.folder / SOLUTIONS).is_file()
-    if lesson.is_project:
-        return hand_in(lesson, Answer(Path(SOLUTIONS).stem) if is_solved else None, folder)
+    if lesson.is_project and is_solved:
+        with suppress(BadInput):  # it needs the solution of another lesson, which is not installed
+            return hand_in(lesson, Answer(Path(SOLUTIONS).stem), folder)
+        is_solved = False
     text = lesson.read(SOLUTIONS if is_solved else "exercise.py")
     orders = orders_for(lesson)
     for name, base in {} if is_solved else orders.bases.items():
@@ -100,6 +104,6 @@ def excuse_faults(events: Events, control: Callable[[list[str]], Events]) -> Non
     for test, (kind, message) in ours.suspects.items():
         if kind == suspects[test][0]:
             headline = message.partition("\n")[0]
-            error = re.sub(rf"^.*?(?={re.escape(kind)})", "", headline)
+            error = re.sub(rf"^.*?(?={re.escape(kind)})", "", headline).removesuffix(").")
             excused = unloaded if test in unloaded else [test, *events.not_run_after(test)]
             events.end(excused, Ending("unjudged", tr(FAULT, error=error)))

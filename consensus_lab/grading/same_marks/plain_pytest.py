@@ -136,6 +136,8 @@ class PlainRun:
             tests = [_id_of(each) for each in item.session.items if each.path == item.path and self._is_graded(each)]
             try:
                 self._reports[item.path] = report = grade(self._books[item.path], selected=tests)
+            except BadInput as error:
+                pytest.exit(str(error), ExitCode.BAD_INPUT)
             except GraderFailed as error:
                 self._reports[item.path] = None
                 self._not_judged(str(error))
