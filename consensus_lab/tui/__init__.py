@@ -29,7 +29,7 @@ def show(session: Session, *, view: str = "board") -> None:
     from consensus_lab.tui.preferences import Preferences
 
     # What was read stays for the whole run: the garbage collector need not look at it again.
-    app = SteppingApp(session, view=view, preferences=Preferences.of_user(), loaded=gc.freeze)
+    app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=gc.freeze)
     app.run()
     if app.return_code:
         sys.exit(app.return_code)

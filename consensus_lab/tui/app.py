@@ -1,5 +1,6 @@
 """The app of the board and the step view. Keys and clicks change the view model, and then it is drawn again.
 
+Textual runs the method `action_NAME` for the action NAME of `keys.py`, so the app has a short method for each key.
 The screen knows no protocol: it reads worlds and takes choices.
 """
 
@@ -9,19 +10,21 @@ import asyncio
 import os
 from collections.abc import Callable, Sequence
 from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from textual.filter import LineFilter
 from textual.theme import Theme
 
+from consensus_lab.kernel import Address
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.tui.actions.branches import BranchActions
-from consensus_lab.tui.actions.choices import ChoiceActions
-from consensus_lab.tui.actions.reasons import ReasonActions
-from consensus_lab.tui.actions.time import TimeActions
-from consensus_lab.tui.actions.view import ViewActions
+from consensus_lab.sim import Choice, Cut, Heal
 from consensus_lab.tui.board.canvas import Canvas
+from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.start import Contents, StartPage
 from consensus_lab.tui.branch import Branch
@@ -31,17 +34,35 @@ from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.next_steps import NextStep
 from consensus_lab.tui.opening import load_again, open_session
 from consensus_lab.tui.palette import Palette, SteppingCommands
+from consensus_lab.tui.playback import Playback
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.quiz import score
-from consensus_lab.tui.saving import rescue
+from consensus_lab.tui.saving import rescue, save, save_as_test
 from consensus_lab.tui.screens.catalogue import catalogue
+from consensus_lab.tui.screens.coverage import CoverageDialog
+from consensus_lab.tui.screens.dialog import AskNumber, ChooseDialog, SearchDialog
+from consensus_lab.tui.screens.fields import FieldChoice, FieldsDialog
+from consensus_lab.tui.screens.help import HelpDialog
+from consensus_lab.tui.screens.hide import HideDialog
+from consensus_lab.tui.screens.invariants import InvariantsDialog
+from consensus_lab.tui.screens.partition import PartitionEditor, links
+from consensus_lab.tui.screens.stepping import SteppingScreen
+from consensus_lab.tui.screenshot import with_wide_characters
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.stale_clicks import ignore_stale_clicks
 from consensus_lab.tui.state_tree import Fold
+from consensus_lab.tui.stops import Stop, offered_stops, read_stop
+from consensus_lab.tui.typed_ahead import KeysInOrder
 from consensus_lab.tui.users_text import WithoutControls
-from consensus_lab.tui.view_model import ViewModel
+from consensus_lab.tui.view_model import Hidden, ViewModel
+from consensus_lab.tui.widgets.branches import tree
 from consensus_lab.tui.widgets.pane import Pane
 
+if TYPE_CHECKING:
+    from consensus_lab.tui.questions import Question
+
+THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
+"""The themes that one key goes through. The command palette has all of them."""
 SLICE = 100
 """The number of steps of a long trace that are read before the next key is handled."""
 SHOWN_EVERY = 5_000
@@ -63,8 +84,8 @@ def leave_with_the_terminal() -> None:
         os._exit(1)
 
 
-class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, ViewActions):
-    """Steps through a session."""
+class SteppingApp(KeysInOrder):
+    """Shows one session: in the step view, or on the board, which then lies on the step view."""
 
     TITLE = "consensus lab"
     CSS_PATH = "stepping.tcss"
@@ -77,17 +98,44 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
         *,
         view: str = "steps",
         preferences: Preferences | None = None,
-        loaded: Callable[[], None] | None = None,
+        when_read: Callable[[], None] | None = None,
     ) -> None:
-        """`view` is where it opens: steps, board or start. `loaded` is called when a whole script has been read."""
-        super().__init__(ViewModel(session))
+        """`view` is where it opens: steps, board or start. `when_read` is called at the end of a script."""
+        super().__init__()
+        self.model = ViewModel(session)
+        self.playback = Playback(self)
+        self.stepping = SteppingScreen()
+        self.board: BoardScreen | None = None
+        self._rounds = BoardModel(session)
         ignore_stale_clicks()
-        self.view, self.loaded = view, loaded
+        self.view, self.when_read = view, when_read
         self.preferences = preferences or Preferences()
         theme = self.preferences.get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
             self.theme = theme
-            self.colours = Colours(self.current_theme)
+        self.colours = Colours(self.current_theme)
+
+    @property
+    def rounds(self) -> BoardModel:
+        """The session as rounds. It is kept while the step view is in front."""
+        if self._rounds.session is not self.model.session:
+            self._rounds = BoardModel(self.model.session)
+        return self._rounds
+
+    def get_default_screen(self) -> SteppingScreen:
+        return self.stepping
+
+    def show(self) -> None:
+        """Draw the view model as it is now. Before the screen is mounted there is nothing to draw on."""
+        if self.board is not None:
+            self.board.show(self.rounds, self.colours)
+        elif self.stepping.is_mounted:
+            self.stepping.show(self.model, self.colours)
+
+    def say(self, sentence: str) -> None:
+        """Show a sentence in the "why" pane, or below the board, until the next key."""
+        self.model.session.notice = sentence
+        self.show()
 
     def on_mount(self) -> None:
         self.theme_changed_signal.subscribe(self, self._theme_changed)
@@ -111,17 +159,17 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
 
     async def _fill(self, session: Session) -> None:
         """Read the rest of the script in slices, so that keys are answered meanwhile."""
-        loaded = SLICE
-        while loaded == SLICE:
-            loaded = session.load(SLICE)
+        count = SLICE
+        while count == SLICE:
+            count = session.load(SLICE)
             every = SHOWN_EVERY if self.board is None else SORTED_EVERY
-            if loaded == SLICE and len(session.branches[0].steps) % every < SLICE:
+            if count == SLICE and len(session.branches[0].steps) % every < SLICE:
                 self.show()
             await asyncio.sleep(0)
         if session.failure and session.cursor == 0:
             session.end()  # a long trace that does not fit to its end: show where, and why
-        if self.loaded is not None:
-            self.loaded()
+        if self.when_read is not None:
+            self.when_read()
         self.show()
 
     def _grow(self) -> None:
@@ -146,6 +194,12 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
     def get_css_variables(self) -> dict[str, str]:
         return {**super().get_css_variables(), **Colours(self.current_theme).variables()}
 
+    def _handle_exception(self, error: Exception) -> None:
+        """Textual calls this for an uncaught exception, and then ends the app with code 1."""
+        super()._handle_exception(error if self.is_headless else rescue(self.model.session, error))
+
+    # -- open a story --------------------------------------------------------------------------------------------------
+
     def open(self, name: str) -> None:
         """Open another scenario at its beginning."""
         try:
@@ -167,7 +221,7 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
         if set(self.model.nodes) == set(old.nodes):  # the same cast: keep the viewer's settings
             self.model.node, self.model.hidden, self.model.breakpoints = old.node, old.hidden, old.breakpoints
             self.model.fields.chosen = old.fields.chosen
-        self.play(False)
+        self.playback.play(False)
         self._opened()
 
     def action_reload(self) -> None:
@@ -182,6 +236,110 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
             self._show_session(session)
             self.rounds.board = board
             self.show()
+
+    def action_start_page(self, returns: bool = True) -> None:
+        current = self.model.session.name if returns else str(self.preferences.get("story"))
+        page = StartPage(Contents(current, returns=returns), self.colours)
+        self.push_screen(page, lambda name: self.open(name) if name else None)
+
+    def action_catalogue(self) -> None:
+        self.push_screen(catalogue(self.model.session.name), lambda name: self.open(name) if name else None)
+
+    # -- move through time ---------------------------------------------------------------------------------------------
+
+    def action_forward(self) -> None:
+        self.playback.advance(self.model.forward)
+        self.playback.play(self.model.playing)
+        self.show()
+
+    def action_step_back(self) -> None:
+        self.model.back()
+        self.show()
+
+    def action_travel(self, by: int) -> None:
+        session = self.model.session
+        self.playback.advance(partial(session.goto, session.cursor + by))
+        self.show()
+
+    def action_end(self) -> None:
+        self.playback.advance(self.model.session.end)
+        self.show()
+
+    def action_seek(self, direction: int) -> None:
+        self.playback.advance(partial(self.model.session.seek, direction))
+        self.show()
+
+    def action_follow(self, direction: int) -> None:
+        self.playback.advance(partial(self.model.session.follow, direction))
+        self.playback.play(self.model.playing)
+        self.show()
+
+    def action_ask_step(self) -> None:
+        known = len(self.model.session.steps)
+        self.push_screen(AskNumber(tr("go to a step"), tr("Its number, from 0 to {known}:", known=known)), self._go_to)
+
+    def _go_to(self, cursor: int | None) -> None:
+        if cursor is not None:
+            self.model.go_to(cursor)
+        self.show()
+
+    def action_play(self) -> None:
+        self.playback.play(not self.model.playing)
+        self.show()
+
+    def on_stepping_screen_in_front(self) -> None:
+        self.playback.play(self.model.playing)
+
+    def action_faster(self, direction: int) -> None:
+        self.model.faster(direction)
+        self.playback.play(self.model.playing)
+        self.show()
+
+    # -- run until -----------------------------------------------------------------------------------------------------
+
+    def action_run_until(self) -> None:
+        self.push_screen(self._stops(tr("run until")), self._run_until)
+
+    def _stops(self, title: str, known: Sequence[tuple[str, str]] = ()) -> SearchDialog:
+        """Ask where to stop. The list shows what can be typed; of claims there are too many for all."""
+        nodes = self.model.nodes
+        entries = [*known, *offered_stops(nodes, self.model.labels.names)]
+        return SearchDialog(
+            title, entries, free=True, placeholder=tr("a claim such as '{node} decided'", node=nodes[-1])
+        )
+
+    def _run_until(self, text: str | None) -> None:
+        stop = self._read_stop(text)
+        if stop is not None:
+            self.playback.play(False)
+            self.playback.advance(partial(self.model.session.run_until, stop, *self.model.breakpoints))
+        self.show()
+
+    def _read_stop(self, text: str | None) -> Stop | None:
+        if text is None:
+            return None
+        try:
+            return read_stop(text, self.model.labels.names, self.model.session.start)
+        except BadClaim as error:
+            self.model.session.notice = f"{error}"
+            return None
+
+    def action_breakpoints(self) -> None:
+        """Ask for one more place to stop. One that is there already is removed."""
+        known = [(tr("◉ {text}  (⏎ removes it)", text=stop.text), stop.text) for stop in self.model.breakpoints]
+        self.push_screen(self._stops(tr("breakpoints: play stops there"), known), self._toggle_breakpoint)
+
+    def _toggle_breakpoint(self, text: str | None) -> None:
+        stop = self._read_stop(text)
+        if stop is not None:
+            others = [known for known in self.model.breakpoints if known.text != stop.text]
+            added = len(others) == len(self.model.breakpoints)
+            self.model.breakpoints = [*others, stop] if added else others
+            notice = "Play now stops at: {place}." if added else "Play no longer stops at: {place}."
+            self.model.session.notice = tr(notice, place=stop.text)
+        self.show()
+
+    # -- choose what happens; in the past, that starts a branch --------------------------------------------------------
 
     def on_pane_picked(self, event: Pane.Picked) -> None:
         """A click: go to a row, take a step, switch to a branch, choose a node."""
@@ -198,13 +356,177 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
                 self.model.choose_node(node)
         self.show()
 
-    def action_command_palette(self) -> None:
-        if not isinstance(self.screen, Palette):
-            self.push_screen(Palette(placeholder=tr("type to search"), id="--command-palette"))
+    def take(self, choice: Choice | None) -> None:
+        """Take this step now; None, from a dialog that was closed, changes nothing."""
+        if choice is not None:
+            (self.model if self.board is None else self.rounds).take(choice)
+        self.show()
+
+    def action_choose(self, by: int) -> None:
+        self.model.move(by)
+        self.show()
+
+    def action_take(self) -> None:
+        self.playback.advance(self.model.take)
+        self.show()
+
+    def action_node(self, by: int) -> None:
+        self.model.turn_node(by)
+        self.show()
+
+    def action_choose_node(self, place: int) -> None:
+        if place <= len(self.model.nodes):
+            self.model.choose_node(self.model.nodes[place - 1])
+        self.show()
+
+    def action_fire(self) -> None:
+        self.model.fire()
+        self.show()
+
+    def action_sync(self) -> None:
+        self.model.sync()
+        self.show()
+
+    def action_submit(self) -> None:
+        self.model.submit()
+        self.show()
+
+    # -- faults --------------------------------------------------------------------------------------------------------
+
+    def action_crash(self) -> None:
+        self.model.crash()
+        self.show()
+
+    def action_pause(self) -> None:
+        self.model.pause()
+        self.show()
+
+    def action_drop(self) -> None:
+        self.model.drop()
+        self.show()
+
+    def action_duplicate(self) -> None:
+        self.model.duplicate()
+        self.show()
+
+    def action_delay(self) -> None:
+        self.model.delay()
+        self.show()
+
+    def action_cut(self) -> None:
+        if not self.model.cut():
+            self.push_screen(ChooseDialog(tr("cut or heal one direction"), links(self.model.world)), self._cut_or_heal)
+        self.show()
+
+    def _cut_or_heal(self, link: tuple[Address, Address] | None) -> None:
+        if link is not None:
+            self.take(Heal(*link) if self.model.world.network.is_cut(link) else Cut(*link))
+
+    def action_heal(self) -> None:
+        self.model.heal()
+        self.show()
+
+    def action_heal_all(self) -> None:
+        self.model.heal_all()
+        self.show()
+
+    def action_partition(self) -> None:
+        self.push_screen(PartitionEditor(self.model.world, self.model.node), self.take)
+
+    # -- branches ------------------------------------------------------------------------------------------------------
+
+    def action_turn(self, direction: int) -> None:
+        self.model.session.turn(direction)
+        self.show()
+
+    def action_branches(self) -> None:
+        session = self.model.session
+        self.push_screen(ChooseDialog(tr("branches"), tree(session), session.branch), self._switch)
+
+    def _switch(self, branch: Branch | None) -> None:
+        if branch is not None:
+            self.model.session.switch(branch)
+        self.show()
+
+    def action_compare(self) -> None:
+        from consensus_lab.tui.comparison import partners  # imported here: it loads every protocol
+
+        entries = list(partners(self.model.session))
+        if entries:
+            self.push_screen(SearchDialog(tr("side by side with"), entries), self._compare)
+        else:
+            self.say(
+                tr("There is nothing to compare this with yet. Step back and choose another step to create a branch.")
+            )
+
+    def _compare(self, partner: object) -> None:
+        from consensus_lab.tui.board.compare import CompareBoards, TwoBoards
+        from consensus_lab.tui.comparison import beside
+        from consensus_lab.tui.screens.compare import CompareScreen
+
+        if partner is None:
+            return
+        comparison = beside(self.model.session, partner)
+        if self.board is None:
+            self.push_screen(CompareScreen(comparison, self.colours))
+        else:
+            rounds = self.rounds
+            decks = [rounds.deck, rounds.deck_of(partner)] if isinstance(partner, Branch) else []
+            self.push_screen(CompareBoards(TwoBoards(comparison, rounds.deck.board, decks), self.colours))
+
+    def action_save(self) -> None:
+        self._save(save, tr("Saved. This opens it again: consensus-lab play {path}"))
+
+    def action_save_test(self) -> None:
+        self._save(save_as_test, tr("Saved as a scenario and a test: consensus-lab run {path}, or pytest {path}"))
+
+    def _save(self, write: Callable[[Session], Path], confirmation: str) -> None:
+        try:
+            path = write(self.model.session)
+        except (OSError, BadInput) as error:
+            self.say(tr("Cannot save this branch here: {error}.", error=getattr(error, "strerror", None) or error))
+        else:
+            self.say(confirmation.format(path=shell_word(path)))
+
+    # -- ask why -------------------------------------------------------------------------------------------------------
+
+    def action_why(self) -> None:
+        """The steps of an answer stay marked in the diagram until the key is pressed again."""
+        from consensus_lab.tui.questions import questions  # imported here: networkx is slow to import
+
+        if self.model.marked:
+            self.model.marked = frozenset()
+            self.show()
+            return
+        entries = [(question.text, question) for question in questions(self.model)]
+        if entries:
+            self.push_screen(SearchDialog(tr("why?"), entries), self._answer)
+        else:
+            self.say(tr("Nothing has happened yet that could be explained."))
+
+    def _answer(self, question: Question | None) -> None:
+        from consensus_lab.tui.questions import answer, causes_of
+
+        if question is None:
+            return
+        causes = answer(question, causes_of(self.model))
+        self.model.marked = frozenset(number for _, number in causes)
+        missing = [(sentence, None) for sentence in question.answer]
+        title = tr("{text}, because", text=question.text) if causes else question.text
+        dialog = ChooseDialog(title, [*missing, *causes], hint=tr("⏎ goes to the step · esc closes · y ends the marks"))
+        self.push_screen(dialog, self._go_to_cause)
+        self.show()
+
+    def _go_to_cause(self, number: int | None) -> None:
+        if number is not None:
+            self.model.session.goto(number)
+        self.show()
+
+    # -- change the view -----------------------------------------------------------------------------------------------
 
     def action_change_view(self) -> None:
         """From the step view to the board, or back. Both show the session's cursor."""
-        self.play(False)
+        self.playback.play(False)
         self.model.session.notice = ""
         if self.board is None:
             self.board = BoardScreen(self.rounds, self.colours)
@@ -216,18 +538,64 @@ class SteppingApp(TimeActions, ChoiceActions, BranchActions, ReasonActions, View
             self.show()
             self.call_after_refresh(self.show)
 
-    def action_start_page(self, returns: bool = True) -> None:
-        current = self.model.session.name if returns else str(self.preferences.get("story"))
-        page = StartPage(Contents(current, returns=returns), self.colours)
-        self.push_screen(page, lambda name: self.open(name) if name else None)
+    def action_view(self) -> None:
+        if not self.stepping.next_view():
+            self.model.session.notice = tr("Every pane is shown at this size.")
+        self.show()
+        self.call_after_refresh(self.show)
+
+    def action_zoom(self) -> None:
+        if self.stepping.maximized is not None:
+            self.stepping.minimize()
+        elif self.stepping.focused is not None:
+            self.stepping.maximize(self.stepping.focused)
+        self.call_after_refresh(self.show)
+
+    def action_hide(self) -> None:
+        self.push_screen(HideDialog(self.model), self._hide)
+
+    def _hide(self, hidden: Hidden | None) -> None:
+        self.model.hidden = hidden or self.model.hidden
+        self.show()
+
+    def action_fields(self) -> None:
+        self.push_screen(FieldsDialog(self.model), self._choose_fields)
+
+    def _choose_fields(self, chosen: FieldChoice | None) -> None:
+        for node, names in (chosen or {}).items():
+            self.model.fields.choose(node, names)
+        self.show()
+
+    def action_ahead(self) -> None:
+        self.model.ahead = not self.model.ahead
+        self.show()
+
+    def action_claims(self) -> None:
+        self.push_screen(InvariantsDialog(self.model.world, self.colours))
+
+    def action_coverage(self) -> None:
+        self.push_screen(CoverageDialog(self.model.session))
+
+    def action_next_theme(self) -> None:
+        place = THEMES.index(self.theme) if self.theme in THEMES else -1
+        self.theme = THEMES[(place + 1) % len(THEMES)]
+
+    def export_screenshot(self, *, title: str | None = None, simplify: bool = False) -> str:
+        return with_wide_characters(super().export_screenshot(title=title, simplify=simplify))
+
+    def action_picture(self) -> None:
+        try:
+            self.say(tr("Saved {file}.", file=self.save_screenshot(path=".")))
+        except OSError as error:
+            self.say(tr("Cannot save a picture here: {reason}.", reason=error.strerror))
+
+    def action_help(self) -> None:
+        self.push_screen(HelpDialog())
+
+    def action_command_palette(self) -> None:
+        if not isinstance(self.screen, Palette):
+            self.push_screen(Palette(placeholder=tr("type to search"), id="--command-palette"))
 
     def action_help_quit(self) -> None:
         """Textual calls this for Ctrl-C."""
         self.say(tr("Press q to leave."))
-
-    def action_catalogue(self) -> None:
-        self.push_screen(catalogue(self.model.session.name), lambda name: self.open(name) if name else None)
-
-    def _handle_exception(self, error: Exception) -> None:
-        """Textual calls this for an uncaught exception, and then ends the app with code 1."""
-        super()._handle_exception(error if self.is_headless else rescue(self.model.session, error))

@@ -42,8 +42,8 @@ async def walk(
                 await asyncio.sleep(0)
             if not app.is_running:
                 break
-        app.play(False)
-        app.play = lambda playing: None  # a key may still be on its way, and some runs never end
+        app.playback.play(False)
+        app.playback.play = lambda playing: None  # a key may still be on its way, and some runs never end
         await settled(app, pilot)
         assert app.return_code is None, "nothing that was pressed leaves the app"
         assert screen_text(app).strip()

@@ -116,7 +116,7 @@ async def begin_again(app: SteppingApp, pilot: Pilot[None]) -> None:
         app.stepping.minimize()
     if app.theme != "textual-dark":
         app.theme = "textual-dark"
-    app.play(False)
+    app.playback.play(False)
     session = scenario()
     session.captions = {2: ["Before."], 6: ["After."]}
     session.goto(3)

@@ -150,7 +150,7 @@ async def test_play_waits_while_there_is_something_to_read() -> None:
     async with running(scenario()) as (app, pilot):
         silent, told = [], []
         while app.model.session.upcoming:
-            (told if app.model.session.narration() else silent).append(app._pause())
+            (told if app.model.session.narration() else silent).append(app.playback._pause())
             await do(app, pilot, "forward")
         assert min(told) > 3 * max(silent)
 
@@ -171,7 +171,7 @@ async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> N
     async with running(open_session("paxos/duel")) as (app, pilot):
         app.model.speed = 0.01
         await pilot.press("space", key)
-        app._tick()
+        app.playback._tick()
         assert app.model.session.cursor == 0, "the teacher is talking about this step"
         assert app.model.playing
         app.model.speed = 1000.0
@@ -185,7 +185,7 @@ async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> N
 async def test_a_step_that_was_due_when_playing_ended_is_not_taken() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
         await pilot.press("space", "space")
-        app._tick()
+        app.playback._tick()
         assert (app.model.playing, app.model.session.cursor) == (False, 0)
 
 

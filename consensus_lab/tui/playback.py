@@ -1,0 +1,93 @@
+"""Moves the step view forward, by a key or by a timer, and stops at the questions of the story."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from textual.timer import Timer
+
+from consensus_lab.tui.quiz import Votes, open_questions, proofs, score, take_votes
+from consensus_lab.tui.screens.poll import PollDialog
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.app import SteppingApp
+
+READING = 0.3
+"""Seconds to read a word, at the usual speed of playing."""
+
+
+class Playback:
+    """Every move forward goes through `advance`, so that no key skips a question."""
+
+    def __init__(self, app: SteppingApp) -> None:
+        self.app = app
+        self._timer: Timer | None = None
+
+    def play(self, playing: bool) -> None:
+        """Start or stop taking steps. Each waits until the narration that stands here can have been read.
+
+        While a dialog is open, no step is taken.
+        """
+        self.app.model.playing = playing
+        if self._timer is not None:
+            self._timer.stop()
+        self._timer = self.app.set_timer(self._pause(), self._tick) if playing else None
+
+    def _pause(self) -> float:
+        words = sum(len(sentence.split()) for sentence in self.app.model.session.narration())
+        return max(1, 2 * READING * words) / self.app.model.speed
+
+    def _tick(self) -> None:
+        """Take one step. Stop where nothing can happen, at a breakpoint, and where an invariant is violated.
+
+        When playing is fast, this call may already be on its way while a key ends playing or opens a dialog.
+        """
+        if not (self.app.model.playing and self.app.stepping.is_active):
+            return
+        model, session = self.app.model, self.app.model.session
+        violated, before = len(session.violations), session.cursor
+        going = self.advance(model.forward) and session.cursor > before and len(session.violations) <= violated
+        self.play(going and model.reached_breakpoint() is None)
+        self.app.show()
+
+    def advance(self, move: Callable[[], object], answered: int = -1) -> bool:
+        """Make a move. If it passes a question, stop there instead, ask, and make it again afterwards: then False.
+
+        Where a move ends is known only when it has been made, so it is made and taken back. The diagram draws all
+        steps that were seen, so these must not count as seen. `answered` is the question that was just asked.
+        """
+        session = self.app.model.session
+        branch, before, seen = session.branch, session.cursor, session.branch.seen
+        move()
+        due = next((at for at in open_questions(session) if max(before, answered + 1) <= at < session.cursor), None)
+        if due is None or session.branch is not branch:
+            self._reveal(before)
+            return True
+        branch.seen = seen
+        session.goto(due)
+        self._reveal(before)
+        self.app.model.playing = False
+        self._ask(due, move)
+        return False
+
+    def _ask(self, due: int, move: Callable[[], object]) -> None:
+        session = self.app.model.session
+        votes = Votes(session.polls[due])
+
+        def answered(go_on: bool | None) -> None:
+            if go_on:
+                take_votes(session, due, votes)
+                self.advance(move, due)
+                self.app.show()
+
+        self.app.push_screen(PollDialog(votes), answered)
+
+    def _reveal(self, before: int) -> None:
+        """Show the answers that the steps since then have proved."""
+        session = self.app.model.session
+        for steps, votes in proofs(session):
+            if before < steps <= session.cursor:
+                votes.revealed = True
+                session.notice = f"{session.notice} {votes.verdict}".lstrip()
+        self.app.model.score = score(session)
