@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 
-from consensus_lab.kernel import Address, Cast, Process
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.display import key_values
 from consensus_lab.sim import RuleFailed, World
-from consensus_lab.sim.machine import booted
+from consensus_lab.sim.machine import Machine, booted
 from consensus_lab.tui.describe import role
 
 MOST_KNOWN = 4096
@@ -20,9 +20,8 @@ class NodeFields:
     def __init__(self, cast: Cast) -> None:
         self.cast = cast
         self.chosen: dict[str, tuple[str, ...]] = {}
-        # By the identity of a machine or a disk: a session keeps all of them, so no other object gets their identity.
-        self._values: dict[tuple[int, tuple[str, ...]], dict[str, str]] = {}
-        self._restored: dict[int, Process] = {}
+        # By the id of a machine. Each entry keeps its machine alive, so that no other object can get that id.
+        self._values: dict[tuple[int, tuple[str, ...]], tuple[Machine, dict[str, str]]] = {}
 
     def names(self, node: Address) -> tuple[str, ...]:
         """The fields that are shown of a node."""
@@ -40,23 +39,18 @@ class NodeFields:
     def values(self, node: Address, world: World) -> dict[str, str]:
         """The chosen fields in short. For a node that is down, those that its disk will restore."""
         machine, names = world.machines[node], self.names(node)
-        if machine.node is not None:
-            known = self._values.get((id(machine), names))
-            if known is None:
-                if len(self._values) >= MOST_KNOWN:
-                    self._values.clear()
-                known = self._values[id(machine), names] = key_values(machine.node.process, names)
-            return known
-        first = key_values(self.cast.processes[node], names)
-        restored = key_values(self.restored(node, world), names)
-        return {name: value for name, value in restored.items() if value != first.get(name)}
+        key = id(machine), names
+        if key not in self._values:
+            if len(self._values) >= MOST_KNOWN:
+                self._values.clear()
+            self._values[key] = machine, self._read(node, machine, names)
+        return self._values[key][1]
 
-    def restored(self, node: Address, world: World) -> Process:
-        """The process of a node that is down, as it would restart from its disk."""
-        disk = world.machines[node].disk
-        if id(disk) not in self._restored:
-            process = self.cast.fresh(node)
-            with suppress(RuleFailed):  # a class that cannot read its journal
-                process = booted(node, process, disk.records).process
-            self._restored[id(disk)] = process
-        return self._restored[id(disk)]
+    def _read(self, node: Address, machine: Machine, names: tuple[str, ...]) -> dict[str, str]:
+        if machine.node is not None:
+            return key_values(machine.node.process, names)
+        process = self.cast.fresh(node)
+        with suppress(RuleFailed):  # a class that cannot read its journal
+            process = booted(node, process, machine.disk.records).process
+        first = key_values(self.cast.processes[node], names)
+        return {name: value for name, value in key_values(process, names).items() if value != first.get(name)}

@@ -64,7 +64,7 @@ class Session:
         self.failure = failure  # why the script, or the trace, could not be followed to its end
         self._script: Iterator[WorldStep] | None = in_time(script)
         self._ended = 0  # the number of steps of the script; known when it has been read
-        self._checked: dict[int, tuple[Violation, ...]] = {}  # by the identity of a world: no step is ever let go
+        self._checked: dict[int, tuple[World, tuple[Violation, ...]]] = {}  # by id: the entry keeps its world alive
 
     # -- what there is to see ----------------------------------------------------------------------------------------
 
@@ -137,11 +137,10 @@ class Session:
         return self.violations_in(self.world_at(cursor))
 
     def violations_in(self, world: World) -> tuple[Violation, ...]:
-        """The invariants that a world violates. It must be one that is kept."""
-        known = self._checked.get(id(world))
-        if known is None:
-            known = self._checked[id(world)] = world.violations()
-        return known
+        """The invariants that a world violates."""
+        if id(world) not in self._checked:
+            self._checked[id(world)] = world, world.violations()
+        return self._checked[id(world)][1]
 
     def falls(self, cursor: int) -> bool:
         """Whether an invariant that held before is violated by the step that led here."""

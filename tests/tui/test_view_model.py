@@ -6,7 +6,9 @@ import pytest
 
 from consensus_lab.kernel import Links
 from consensus_lab.sim import Crash, Cut, Deliver, Fire, Partition, Pause
+from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.tui.next_steps import CLIENT, DISKS, FLIGHT, REPAIRS, SCRIPT, TIMERS
+from consensus_lab.tui.node_fields import NodeFields
 from consensus_lab.tui.view_model import ViewModel
 from tests.tui.screens import scenario, session_of
 from tests.tui.toy import Lonely, toy
@@ -187,3 +189,23 @@ def test_speeds_stay_in_their_range() -> None:
 def test_a_chosen_timer_is_a_choice_like_any_other() -> None:
     model = bag()
     assert Fire("n2", Lonely()) in {next_step.choice for next_step in model.next_steps}
+
+
+def test_a_world_that_is_gone_leaves_nothing_behind_for_the_next_at_its_address() -> None:
+    start = scenario().start
+    fields = NodeFields(start.cast)
+    for seed in range(4):
+        for step in steps_of(start, Seeded(seed), steps=12):
+            for world in (step.world, step.world.take(Crash("p1"))):
+                assert fields.values("p1", world) == NodeFields(start.cast).values("p1", world)
+
+
+def test_each_world_is_judged_by_itself_even_at_the_address_of_one_that_is_gone() -> None:
+    """The board makes worlds of its own and drops them, and Python gives their addresses to new objects."""
+    session = scenario()
+
+    class Stub:
+        def __init__(self, number: int) -> None:
+            self.violations = lambda: (number,)
+
+    assert [session.violations_in(Stub(number)) for number in range(5)] == [(number,) for number in range(5)]
