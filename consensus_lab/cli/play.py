@@ -60,8 +60,9 @@ def command(scenario: str | None, attach: str | None, step: int | None, view: st
     if attach is not None and (scenario is not None or step is not None):
         fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", ExitCode.BAD_INPUT)
     if web:
-        told = {"--step": step, "--attach": attach, "--view": view}
-        serve([*([scenario] if scenario else []), *(f"{o}={v}" for o, v in told.items() if v is not None)], port)
+        options = {"--step": step, "--attach": attach, "--view": view}
+        words = [f"{option}={value}" for option, value in options.items() if value is not None]
+        serve([scenario, *words] if scenario else words, port)
         return
     in_browser = "TEXTUAL_DRIVER" in os.environ  # then textual-serve has started this command
     if not in_browser and not (is_terminal(sys.stdin) and is_terminal(sys.stdout)):
@@ -91,5 +92,5 @@ def serve(words: Sequence[str], port: int) -> None:
     from consensus_lab.zookeeper.serve.local_ensemble import refuse_taken
 
     refuse_taken(port)
-    click.echo(f"Open http://{HOST}:{port} in a browser. Ctrl-C ends it.")
-    ScreenServer(shell_line([sys.executable, "-m", "consensus_lab", "play", *words]), port).serve()
+    server = ScreenServer(shell_line([sys.executable, "-m", "consensus_lab", "play", *words]), port)
+    server.run(ready=lambda: click.echo(f"Open http://{HOST}:{port} in a browser. Ctrl-C ends it."))

@@ -12,6 +12,8 @@ from collections.abc import Awaitable, Callable
 from aiohttp import web
 from textual_serve.server import Server
 
+from consensus_lab.kernel.bad_input import BadInput
+
 HOST = "127.0.0.1"
 USUAL_PORT = 80  # browsers leave it out of names
 FOREIGN_FONT = re.compile(r"<link[^>]*fonts\.googleapis\.com[^>]*>")
@@ -36,15 +38,26 @@ class ScreenServer(Server):
     def __init__(self, command: str, port: int) -> None:
         super().__init__(command, HOST, port, "consensus lab")
 
-    def initialize_logging(self) -> None:
-        """Leave the log as it is: the command has said all that its user needs."""
-
     async def on_startup(self, app: web.Application) -> None:
         """Print no banner."""
 
-    async def _make_app(self) -> web.Application:
-        app = await super()._make_app()
-        app.middlewares.append(self.check)
+    def run(self, ready: Callable[[], object]) -> None:
+        """Serve until Ctrl-C. Raises BadInput, before it listens, if the guard cannot be put in place.
+
+        `Server.serve` builds its application in a private method. An override that added the guard there would be
+        skipped without a word if that method were renamed, so the application is built and run here.
+        """
+        web.run_app(self._guarded(), host=HOST, port=self.port, print=lambda _: ready())
+
+    async def _guarded(self) -> web.Application:
+        try:
+            app = await self._make_app()
+            app.middlewares.append(self.check)
+        except (AttributeError, TypeError, RuntimeError) as error:
+            raise BadInput(
+                "--web cannot keep other sites away from the screen with this version of textual-serve, "
+                "so it does not start. Install version 1.1.3."
+            ) from error
         return app
 
     @web.middleware

@@ -18,12 +18,16 @@ from tests.patience import PATIENCE, until
 pytestmark = pytest.mark.long
 
 
+def free_port() -> int:
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        return free.getsockname()[1]
+
+
 @contextmanager
 def served() -> Iterator[str]:
     """The address of a server that plays a scenario."""
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+    port = free_port()
     words = ["play", "two-phase-commit/commits", "--view", "steps", "--web", "--port", str(port)]
     server = subprocess.Popen([sys.executable, "-m", "consensus_lab", *words], stdout=subprocess.DEVNULL)
     try:
@@ -67,10 +71,23 @@ async def _received(screen) -> bytes:
     return message.data if isinstance(message.data, bytes) else b""
 
 
-def test_a_browser_sees_the_screen_and_its_keys_work() -> None:
+@pytest.fixture(autouse=True)
+def textual_serve() -> None:
     try:
         import textual_serve  # noqa: F401
     except ImportError:
         missing("needs textual-serve: pip install -e '.[test]'")
+
+
+def test_a_browser_sees_the_screen_and_its_keys_work() -> None:
     with served() as address:
         asyncio.run(_use(address))
+
+
+def test_nothing_is_served_if_textual_serve_has_no_place_for_the_guard() -> None:
+    renamed = "from textual_serve.server import Server; del Server._make_app; import consensus_lab.__main__"
+    command = [sys.executable, "-c", renamed, "play", "--web", "--port", str(free_port())]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "cannot keep other sites away" in done.stderr
+    assert "Traceback" not in done.stderr
