@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from textual.filter import LineFilter
 from textual.theme import Theme
@@ -194,9 +194,13 @@ class SteppingApp(KeysInOrder):
     def get_css_variables(self) -> dict[str, str]:
         return {**super().get_css_variables(), **Colours(self.current_theme).variables()}
 
-    def _handle_exception(self, error: Exception) -> None:
-        """Textual calls this for an uncaught exception, and then ends the app with code 1."""
-        super()._handle_exception(error if self.is_headless else rescue(self.model.session, error))
+    def _handle_exception(self, error: Exception, *arguments: Any, **keywords: Any) -> None:
+        """Textual calls this for an uncaught exception, and then ends the app with code 1.
+
+        It has no public hook for that. If it renames this one, a crash shows Textual's report and saves no branch.
+        """
+        reported = error if self.is_headless else rescue(self.model.session, error)
+        super()._handle_exception(reported, *arguments, **keywords)
 
     # -- open a story --------------------------------------------------------------------------------------------------
 

@@ -7,8 +7,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from textual.command import Command as PaletteEntry
-from textual.command import CommandList, CommandPalette, DiscoveryHit, Hit, Hits, Provider
+from textual.command import CommandPalette, DiscoveryHit, Hit, Hits, Provider
 from textual.content import Content
 from textual.css.query import NoMatches
 from textual.fuzzy import Matcher
@@ -29,19 +28,21 @@ LOOKS = ("next_theme", "picture", "app.next_theme", "app.picture")
 
 
 class Palette(AnsweredOnce, CommandPalette):
-    """Textual's command palette, which a second Enter does not break, and no key between two results."""
+    """Textual's command palette, which a second Enter does not break, and no key between two results.
 
-    def _action_command_list(self, action: str) -> None:
+    The two methods here override private ones, and pass on whatever they get. If Textual renames one, ours is never
+    called, and the palette works without that guard.
+    """
+
+    def _action_command_list(self, *arguments: Any, **keywords: Any) -> None:
         """Move in the list. Textual fails if the list has just changed and is not laid out: then nothing happens."""
         with suppress(KeyError):
-            super()._action_command_list(action)
+            super()._action_command_list(*arguments, **keywords)
 
-    def _refresh_command_list(
-        self, command_list: CommandList, commands: list[PaletteEntry], clear_current: bool
-    ) -> None:
+    def _refresh_command_list(self, *arguments: Any, **keywords: Any) -> None:
         """Show what the search has found. Textual fails if the palette was closed meanwhile: then nothing happens."""
         with suppress(NoMatches):
-            super()._refresh_command_list(command_list, commands, clear_current)
+            super()._refresh_command_list(*arguments, **keywords)
 
 
 class SteppingCommands(Provider):

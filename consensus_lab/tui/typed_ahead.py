@@ -26,10 +26,11 @@ class KeysInOrder(App[None]):
             await super().on_event(event)
             return
         screen = self.screen
-        if not screen.is_mounted and screen.is_running:
-            await screen._mounted_event.wait()
+        while not screen.is_mounted and screen.is_running:  # noqa: ASYNC110 - Textual's event for this is private
+            await asyncio.sleep(0)
         by_textual = isinstance(self.focused, Input) or event.key == "escape" or not self.app_focus
-        if by_textual or not (await self._check_bindings(event.key, True) or await self._check_bindings(event.key)):
+        bound = None if by_textual else self.active_bindings.get(event.key)
+        if bound is None or not await self.run_action(bound.binding.action, bound.node):
             await super().on_event(event)
         if len(self.screen_stack) > 1 or self.screen is not screen:
             for _ in range(TURNS):
