@@ -16,6 +16,10 @@ from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.zookeeper.client import ZnodeStat, ZookeeperError
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.core.data_node import STAT, DataNode
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.shell import commands, rights, text
 
 __all__ = ["after_lines", "rights"]  # importing it adds its commands
@@ -24,13 +28,18 @@ LEFT_OUT = ("tree", "reconfig", "config")
 """The page draws the tree itself, and this server is in no ensemble."""
 LONGEST_WAIT = 600
 MOST_LINES = 300
+TIMEOUT = 30_000
+"""Of the session, in ms, as in zkCli."""
 
 
 class TreeShell:
     """A second passes before each command, so that the times in a Stat differ."""
 
     def __init__(self, wall: int) -> None:
-        self.system = InMemory(wall)
+        self.tree = DataTree(digests=False, extended=True)
+        server = Server(Database(self.tree), Settings(digest_enabled=False, extended_types=True), Now(wall, 0))
+        self.system = InMemory(server, TIMEOUT)
+        self.system.greet()
         self.said: list[str] = []
         self.refused = False
         self.context = commands.Context(self.system.zk, self._show)
@@ -62,7 +71,7 @@ class TreeShell:
             if system.cnxn.state not in ENDED:
                 system.finish(_closed(system))
             if name == "connect":
-                system.connect()
+                system.reconnect()
         elif name not in known:
             raise ValueError(f"Command not found: {cited(name)}; 'help' lists them")
         elif system.cnxn.state in ENDED:
@@ -74,12 +83,11 @@ class TreeShell:
 
     def nodes(self) -> dict[str, dict[str, Any]]:
         """All nodes but the server's own, each below its parent. The page sees them whatever their ACL says."""
-        tree = self.system.tree
-        found = {path or "/": node for path, node in tree.walk() if path.split("/")[1:2] != ["zookeeper"]}
+        found = {path or "/": node for path, node in self.tree.walk() if path.split("/")[1:2] != ["zookeeper"]}
         return {path: self._shown(path, found[path]) for path in sorted(found, key=lambda path: path.split("/"))}
 
     def _shown(self, path: str, node: DataNode) -> dict[str, Any]:
-        tree, stat = self.system.tree, ZnodeStat(*STAT.unpack(node.encoded_stat()))
+        tree, stat = self.tree, ZnodeStat(*STAT.unpack(node.encoded_stat()))
         kinds = {"container": path in tree.containers, "TTL": path in tree.ttls, "ephemeral": stat.ephemeralOwner}
         fields = {name: _value(name, value) for name, value in stat._asdict().items()}
         data = (node.data or b"").decode("utf-8", "replace")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import ring
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import ring
 
 TRIES = 6
 

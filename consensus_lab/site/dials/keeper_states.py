@@ -7,8 +7,9 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Tone
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import NOW, InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import NOW, Bench, create
+from consensus_lab.site.dials._packets import create
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.client.cnxn import AuthInfo
 from consensus_lab.zookeeper.client.states import EventType, KeeperState, WatchedEvent
@@ -33,21 +34,21 @@ class Heard(NamedTuple):
 
 def heard(fate: str, written: bool) -> Heard:
     """A client watches /a and meets its fate. Another one may write /a before the first can connect again."""
-    bench, events = Bench(), list[WatchedEvent]()
-    server, cnxn, other = bench.server, bench.client.cnxn, Bench(bench.server)
+    system, events = InMemory(), list[WatchedEvent]()
+    server, cnxn, other = system.server, system.cnxn, InMemory(system.server)
     other.greet()
     other.call(create("/a", b"1"))
     cnxn.event_thread.default_watchers[events.append] = None
-    bench.greet()
-    bench.call(operations.get_data("/a", events.append))
+    system.greet()
+    system.call(operations.get_data("/a", events.append))
     if fate == "closes":
-        bench.call(operations.close_session())
+        system.call(operations.close_session())
     elif fate == "login":
         reply: Any = Future()
-        bench.client.add_auth(AuthInfo("unknown", b"", reply))
-        bench.carry()
+        system.client.add_auth(AuthInfo("unknown", b"", reply))
+        system.carry()
     elif fate != "stays":
-        server.closed(bench.connection)
+        server.closed(system.connection)
         cnxn.disconnected()
     if fate == "late":
         server.expire(cnxn.session.id, NOW)
@@ -55,10 +56,10 @@ def heard(fate: str, written: bool) -> Heard:
     if written:
         other.call(operations.set_data("/a", b"2", -1))
     if fate in ("back", "late"):
-        bench.connection = server.connect("127.0.0.1", NOW)
-        bench.greet()
+        system.connection = server.connect("127.0.0.1", NOW)
+        system.greet()
     if cnxn.state is KeeperState.CONNECTED:
-        bench.carry()
+        system.carry()
     return Heard(events, bool(cnxn.watch_manager.everybody()))
 
 

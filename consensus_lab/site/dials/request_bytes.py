@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Bytes
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create, frame_fields
+from consensus_lab.site.dials._packets import create, frame_fields
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.wire import records as r
 
@@ -19,16 +20,16 @@ RECORDS = {
 
 def exchange(call: str, path: str) -> tuple[bytes, bytes]:
     """The request and its reply, on a server that has the node /a."""
-    bench = Bench()
-    bench.greet()
-    bench.call(create("/a", b"hi"))
+    system = InMemory()
+    system.greet()
+    system.call(create("/a", b"hi"))
     packets = {
         "getData": operations.get_data(path, None),
         "setData": operations.set_data(path, b"yes", -1),
         "create": create(path, b"yes"),
         "delete": operations.delete(path, -1),
     }
-    return bench.call(packets[call])
+    return system.call(packets[call])
 
 
 def show(call: str, path: str, is_reply: bool) -> Shown:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Bytes, Field
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import NOW, InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import NOW, Bench
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
@@ -14,10 +14,10 @@ from consensus_lab.zookeeper.core.settings import Now, Settings
 def session_id(myid: int, later: int, number: int) -> int:
     """The id of the `number`-th session of a server that has started `later` ms after `NOW`."""
     server = Server(Database(), Settings(server_id=myid), Now(NOW.wall + later, NOW.elapsed + later))
-    benches = [Bench(server) for _ in range(number)]
-    for bench in benches:
-        bench.greet()
-    return benches[-1].client.cnxn.session.id
+    systems = [InMemory(server) for _ in range(number)]
+    for system in systems:
+        system.greet()
+    return systems[-1].cnxn.session.id
 
 
 def show(myid: int, later: int, number: int) -> Shown:

@@ -12,11 +12,12 @@ import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
+from typing import Any
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory, ring
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, NoSocket, ring
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
 from consensus_lab.zookeeper.client.event_thread import EventThread
 from consensus_lab.zookeeper.client.send_thread import SendThread
@@ -47,9 +48,10 @@ class Start:
         events = StoppingEvents(self)
         events.default_watchers[self.watcher] = None
         self.step(Watcher=(tr("default watchers: {count}", count=len(events.default_watchers)),))
+        self.system: Any = InMemory()  # the server, and this client's surroundings
         hosts = ring()
         self.step(HostProvider=tuple(server.host for server in hosts.servers))
-        self.cnxn = cnxn = StoppingCnxn(hosts, NoSocket())
+        self.cnxn = cnxn = StoppingCnxn(hosts, self.system)
         cnxn.start, cnxn.watch_manager, cnxn.event_thread = self, table, events
         queues = f"outgoing {len(cnxn.outgoing_queue)}", f"pending {len(cnxn.pending_queue)}"
         self.step(ClientCnxn=(cnxn.state.name, tr("no session")), Packets=queues)
@@ -81,7 +83,7 @@ class Start:
             self.step(SendThread=("ConnectRequest",))
             ours.sendall(request)
             self.step(SendThread=(tr("waits"),), socket=(tr("{count} bytes out", count=len(request)),))
-            answer = Bench().serve(theirs.recv(len(request), socket.MSG_WAITALL))
+            answer = self.system.serve(theirs.recv(len(request), socket.MSG_WAITALL))
             theirs.sendall(answer)
             response = ours.recv(len(answer), socket.MSG_WAITALL)
             self.step(socket=(tr("{count} bytes in", count=len(response)),))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Bytes
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import NOW, InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import NOW, Bench, create, frame_fields
+from consensus_lab.site.dials._packets import create, frame_fields
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.framing import Frames, framed
@@ -13,16 +14,16 @@ from consensus_lab.zookeeper.wire.framing import Frames, framed
 
 def frames() -> dict[str, bytes]:
     """One life of a session: it begins, pings, hears an event, expires, and tries to come back."""
-    bench = Bench()
-    found = dict(zip(("new", "granted"), bench.greet(), strict=True))
-    found["ping"] = bench.client.tick(4)[0]
-    bench.call(create("/a", b"hi"))
-    bench.call(operations.get_data("/a", lambda event: None))
-    found["event"] = framed(next(Frames().feed(bench.call(operations.set_data("/a", b"yes", -1))[1])))
-    bench.server.expire(bench.client.cnxn.session.id, NOW)
-    bench.serve(b"")
-    bench.connection = bench.server.connect("127.0.0.1", NOW)
-    found["again"], found["expired"] = bench.greet()
+    system = InMemory()
+    found = dict(zip(("new", "granted"), system.greet(), strict=True))
+    found["ping"] = system.client.tick(4)[0]
+    system.call(create("/a", b"hi"))
+    system.call(operations.get_data("/a", lambda event: None))
+    found["event"] = framed(next(Frames().feed(system.call(operations.set_data("/a", b"yes", -1))[1])))
+    system.server.expire(system.cnxn.session.id, NOW)
+    system.serve(b"")
+    system.connection = system.server.connect("127.0.0.1", NOW)
+    found["again"], found["expired"] = system.greet()
     return found
 
 

@@ -7,8 +7,9 @@ from typing import Any
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create
+from consensus_lab.site.dials._packets import create
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.snapshot import chunks
@@ -26,23 +27,23 @@ def _values(tree: DataTree) -> tuple[str, ...]:
 
 def run(upto: int) -> tuple[dict[int, tuple[str, ...]], tuple[str, ...]]:
     """The live values after each zxid, and those from the snapshot with the log replayed up to `upto`."""
-    bench = Bench()
-    bench.greet()
+    system = InMemory()
+    system.greet()
     for path in PATHS:
-        bench.call(create(path, b"0"))
-    tree = bench.server.database.tree
+        system.call(create(path, b"0"))
+    tree = system.server.database.tree
     live = {BEGUN: _values(tree)}
 
     def nodes() -> Iterator[Any]:
         for path in sorted({"", *tree.nodes} - {"/"}):
             for written, data in WRITES if path == "/b" else ():
-                bench.call(operations.set_data(written, data, -1))
+                system.call(operations.set_data(written, data, -1))
                 live[tree.last_processed_zxid] = _values(tree)
             yield path, tree.nodes[path].data, tree.nodes[path].acl, tree.nodes[path]
 
-    file = b"".join(chunks(bench.server.database.sessions, tree.acls.lists, nodes(), lambda: (None, None)))
+    file = b"".join(chunks(system.server.database.sessions, tree.acls.lists, nodes(), lambda: (None, None)))
     database = restore(file, BEGUN, DataTree())
-    for body in bench.logged[BEGUN:upto]:
+    for body in system.logged[BEGUN:upto]:
         database.replay(*decode_txn(body))
     return live, _values(database.tree)
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Bytes, Field
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create, fields
+from consensus_lab.site.dials._packets import create, fields
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.txn_log_format import HEADER, entry
 from consensus_lab.zookeeper.core.txns import decode_txn
@@ -33,17 +34,17 @@ def show(zxid: int) -> Shown:
         magic, *rest = fields(InputArchive(HEADER), FileHeader, "violet")
         found = (magic._replace(value=magic.data.decode()), *rest)
         return Shown(Board({}, Bytes("log.1", found)), tr("Four letters say that this is a log, in format 2."))
-    bench = Bench()
-    bench.greet()
+    system = InMemory()
+    system.greet()
     for packet in (create("/a", b"hi"), operations.set_data("/a", b"yes", -1), operations.delete("/a", 7)):
-        bench.call(packet)
+        system.call(packet)
     sentences = (
         tr("A new session is a transaction. Its record is only the timeout."),
         tr("A create has the path, data and ACL of the node, and the new cversion of its parent."),
         tr("The client sent version -1, for any version. The log has the result: version 1."),
         tr("A delete with a wrong version was refused. The log has only the error, -103 for BadVersion."),
     )
-    return Shown(Board({}, Bytes("log.1", _entry(bench.logged[zxid - 1]))), sentences[zxid - 1])
+    return Shown(Board({}, Bytes("log.1", _entry(system.logged[zxid - 1]))), sentences[zxid - 1])
 
 
 def dial() -> Dial:

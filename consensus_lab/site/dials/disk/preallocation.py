@@ -9,8 +9,9 @@ from tempfile import TemporaryDirectory
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create
+from consensus_lab.site.dials._packets import create
 from consensus_lab.zookeeper.core.txn_log_format import HEADER
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
@@ -22,14 +23,14 @@ DATA = bytes(3 * KIB - 100)  # with its header, an entry has about 3 KiB
 @cache
 def sizes(block: int) -> list[tuple[int, int]]:
     """After each write: the bytes that are in use, and the size of the file. `block` is in KiB."""
-    bench, used, found = Bench(), len(HEADER), []
-    bench.greet()
+    system, used, found = InMemory(), len(HEADER), []
+    system.greet()
     with TemporaryDirectory(prefix="consensus-lab-site-") as name:
         folder = DataDir(Path(name), Path(name))
         with closing(LogFile(folder, block=block * KIB, sync=False)) as log:
             for number in range(WRITES):
-                bench.call(create(f"/{number}", DATA))
-                used += log.append(bench.logged[-1:])
+                system.call(create(f"/{number}", DATA))
+                used += log.append(system.logged[-1:])
                 found.append((used, folder.logs()[0].path.stat().st_size))
     return found
 

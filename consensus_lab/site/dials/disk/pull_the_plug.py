@@ -9,8 +9,9 @@ from typing import NamedTuple
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create
+from consensus_lab.site.dials._packets import create
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.txn_log_format import HEADER, entry, padded_size, zxid_of
@@ -34,17 +35,17 @@ class Outcome(NamedTuple):
 
 def files_of(last: int, moment: str) -> dict[str, bytes]:
     """The data folder when the power fails. Each write stores its own zxid in /a."""
-    bench, files, log = Bench(), {}, ""
+    system, files, log = InMemory(), {}, ""
     for zxid in range(1, last + 1):
         if (zxid - 1) % EVERY == 0:
-            files[f"snapshot.{zxid - 1:x}"] = b"".join(pieces(bench.server.database, PLAIN))
+            files[f"snapshot.{zxid - 1:x}"] = b"".join(pieces(system.server.database, PLAIN))
             files[log := f"log.{zxid:x}"] = HEADER
         if zxid == 1:
-            bench.greet()
+            system.greet()
         else:
-            bench.call(create("/a", b"2") if zxid == 2 else operations.set_data("/a", b"%d" % zxid, -1))
-        assert zxid_of(bench.logged[-1]) == zxid
-        written = entry(bench.logged[-1])
+            system.call(create("/a", b"2") if zxid == 2 else operations.set_data("/a", b"%d" % zxid, -1))
+        assert zxid_of(system.logged[-1]) == zxid
+        written = entry(system.logged[-1])
         files[log] += written[: len(written) // 2] if (zxid, moment) == (last, "half") else written
     size = padded_size(len(HEADER), len(HEADER), BLOCK)
     return {name: data.ljust(size, b"\0") if name.startswith("log") else data for name, data in files.items()}

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._bench import Bench, create
+from consensus_lab.site.dials._packets import create
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
@@ -16,8 +17,8 @@ READ_ONLY = (ACL(1, Id("world", "anyone")),)
 
 def tree_after(steps: int) -> DataTree:
     """The server's tree after so many of the writes."""
-    bench = Bench()
-    bench.greet()
+    system = InMemory()
+    system.greet()
     writes = (
         create("/a", b""),
         operations.create("/a/b", b"", READ_ONLY, CreateMode.PERSISTENT),
@@ -25,8 +26,8 @@ def tree_after(steps: int) -> DataTree:
         operations.close_session(),
     )
     for packet in writes[:steps]:
-        bench.call(packet)
-    return bench.server.database.tree
+        system.call(packet)
+    return system.server.database.tree
 
 
 def show(steps: int) -> Shown:
