@@ -13,7 +13,19 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.site.behaviour import Seen, behaviour, class_named
 from consensus_lab.site.tables.transitions import rank, word
 
-COLUMN, ROW, WIDTH, HEIGHT, LINE = 225, 150, 96, 36, 15  # units of the drawing
+# Lengths are in units of the drawing.
+COLUMN, ROW = 225, 150  # from the middle of one box to the next
+WIDTH, HEIGHT, CORNER = 96, 36, 9  # of a box
+LINE = 15  # from one name on an edge to the next
+BASELINE = 5  # of a state's name, below the middle of its box
+MARGIN = 24  # left and right of the outer boxes
+BULGE_ROOM = 36  # above or below a box, for a curve that leaves the rows; its names need more
+LOOP_FOOT, LOOP_REACH = 16, 26  # a loop begins and ends so far from the middle; its control points lie so far out
+AROUND_REACH = 30  # the control points of a curve around the outside, beyond the outer box
+AROUND_LANDING = 24  # that curve ends so far from the middle of a box, clear of the edges that begin there
+AROUND_NAMES = 0.36  # its names stand at this share of the way
+SLOPE_SHIFT = 38  # the names of a sloping edge move so far towards its outer end
+LOOP_GAPS, FORWARD_GAPS, AROUND_GAPS = (2, 9), (10, 20), (6, 8)  # from an edge to the nearest baseline above, below
 SCALE = 1.1  # pixels a unit, where there is room
 ARROW = "<defs><marker id='{0}' viewBox='0 0 8 8' refX='7.5' refY='4' markerWidth='8' markerHeight='8' orient='auto'>"
 TIP = "<path d='M0 0L8 4L0 8z' class='chart-tip'/></marker></defs>"
@@ -79,10 +91,10 @@ def _frame(places: Places, edges: Edges) -> tuple[float, float, float, float]:
     for (before, after), names in edges.items():
         here, there = places[before], places[after]
         side = _bulge(here, there)
-        reach = HEIGHT / 2 + 36 + LINE * len(names)
+        reach = HEIGHT / 2 + BULGE_ROOM + LINE * len(names)
         tops.append(min(here.y, there.y) - (reach if side < 0 else HEIGHT))
         bottoms.append(max(here.y, there.y) + (reach if side > 0 else HEIGHT))
-    left, right = -WIDTH / 2 - 24, max(place.x for place in places.values()) + WIDTH / 2 + 24
+    left, right = -WIDTH / 2 - MARGIN, max(place.x for place in places.values()) + WIDTH / 2 + MARGIN
     return left, min(tops), right - left, max(bottoms) - min(tops)
 
 
@@ -110,10 +122,10 @@ def _loop(at: Place, names: list[str], tip: str) -> str:
     """Above the box, in the lower half below it."""
     side = _bulge(at, at)
     y = at.y + side * HEIGHT / 2
-    far = y + side * 26
-    curve = f"M{at.x - 16:g} {y:g}C{at.x - 26:g} {far:g} {at.x + 26:g} {far:g} {at.x + 16:g} {y:g}"
-    first = far + 9 if side > 0 else far - 2 - LINE * (len(names) - 1)
-    return _path(curve, tip) + _names(names, at.x, first)
+    far = y + side * LOOP_REACH
+    bend = f"{at.x - LOOP_REACH:g} {far:g} {at.x + LOOP_REACH:g} {far:g}"
+    curve = f"M{at.x - LOOP_FOOT:g} {y:g}C{bend} {at.x + LOOP_FOOT:g} {y:g}"
+    return _path(curve, tip) + _names(names, at.x, far, side > 0, LOOP_GAPS)
 
 
 def _forward(here: Place, there: Place, names: list[str], tip: str) -> str:
@@ -121,33 +133,33 @@ def _forward(here: Place, there: Place, names: list[str], tip: str) -> str:
     x1, x2 = here.x + WIDTH / 2, there.x - WIDTH / 2
     middle, y = (x1 + x2) / 2, (here.y + there.y) / 2
     curve = f"M{x1:g} {here.y:g}C{middle:g} {here.y:g} {middle:g} {there.y:g} {x2:g} {there.y:g}"
-    first = y + 20 if y > 0 else y - 10 - LINE * (len(names) - 1)
-    shift = 0 if here.y == there.y else 38 if abs(here.y) > abs(there.y) else -38
-    return _path(curve, tip) + _names(names, middle + shift, first)
+    shift = 0 if here.y == there.y else SLOPE_SHIFT if abs(here.y) > abs(there.y) else -SLOPE_SHIFT
+    return _path(curve, tip) + _names(names, middle + shift, y, y > 0, FORWARD_GAPS)
 
 
 def _around(here: Place, there: Place, names: list[str], tip: str) -> str:
     """Over more than one column, or back: around the outside, its names beyond the curve."""
     side = _bulge(here, there)
     edge = max(here.y, there.y) if side > 0 else min(here.y, there.y)
-    far = edge + side * (HEIGHT / 2 + 30)
+    far = edge + side * (HEIGHT / 2 + AROUND_REACH)
     start, end = here.y + side * HEIGHT / 2, there.y + side * HEIGHT / 2 * (there.y == edge)
-    x2 = there.x - (24 if side > 0 else -24)
+    x2 = there.x - side * AROUND_LANDING
     curve = f"M{here.x:g} {start:g}C{here.x:g} {far:g} {(here.x + x2) / 2:g} {far:g} {x2:g} {end:g}"
-    first = far + 8 if side > 0 else far - 6 - LINE * (len(names) - 1)
-    return _path(curve, tip) + _names(names, here.x + (x2 - here.x) * 0.36, first)
+    return _path(curve, tip) + _names(names, here.x + (x2 - here.x) * AROUND_NAMES, far, side > 0, AROUND_GAPS)
 
 
 def _path(curve: str, tip: str) -> str:
     return f'<path d="{curve}" class="chart-edge" marker-end="url(#{tip})"/>'
 
 
-def _names(names: list[str], x: float, first: float) -> str:
+def _names(names: list[str], x: float, y: float, below: bool, gaps: tuple[int, int]) -> str:
+    """One name on each line, above or below the height `y`."""
+    first = y + gaps[1] if below else y - gaps[0] - LINE * (len(names) - 1)
     lines = "".join(f'<tspan x="{x:g}" y="{first + LINE * n:g}">{escape(name)}</tspan>' for n, name in enumerate(names))
     return f'<text class="chart-name">{lines}</text>'
 
 
 def _box(state: Any, at: Place) -> str:
-    corner = f'x="{at.x - WIDTH / 2:g}" y="{at.y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" rx="9"'
-    label = f'<text class="chart-state" x="{at.x:g}" y="{at.y + 5:g}">{escape(word(state))}</text>'
+    corner = f'x="{at.x - WIDTH / 2:g}" y="{at.y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" rx="{CORNER}"'
+    label = f'<text class="chart-state" x="{at.x:g}" y="{at.y + BASELINE:g}">{escape(word(state))}</text>'
     return f'<g><rect class="chart-box" {corner}/>{label}</g>'
