@@ -4,7 +4,7 @@
 
   const NARROW = 590; // below this width the letters of the wide picture would be too small
   const TRAVEL = 700; // milliseconds in which a message moves along its arrow
-  const COLOURS = /(?<![A-Za-z0-9_])(red|blue|green)(?![A-Za-z0-9_])/;
+  const COLOURS = /\b(red|blue|green)\b/;
 
   class Board {
     constructor(player) {

@@ -15,7 +15,7 @@
   function gather() {
     const found = [];
     let top = 0, heading;
-    for (const element of [...article.children].filter((each) => each.checkVisibility())) {
+    for (const element of [...article.children].filter((each) => each.getClientRects().length)) {
       const last = found.at(-1), box = element.getBoundingClientRect();
       const isFull = (box.bottom - top) * zoomFor(0) > room() - 100;
       const begins = !last || (!last.every(isHeading) && (isHeading(element) || isFigure(element) || last.some(isFigure) || isFull));
