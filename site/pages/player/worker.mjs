@@ -7,7 +7,14 @@ async function boot({ base, memory, language }) {
   const code = fetch(`${base}consensus_lab.zip`).then((found) => found.arrayBuffer());
   const sentences = language === "en" ? null : fetch(`${base}${language}.json`).then((found) => (found.ok ? found.json() : {}));
   const { loadPyodide } = await import(`${base}pyodide.mjs`);
-  const keep = memory ? { _loadSnapshot: memory } : { _makeSnapshot: true };
+  // Pyodide copies a snapshot into a heap of the initial size, and fails if the first Python's heap had grown beyond it.
+  async function createPyodideModule(settings) {
+    const { default: create } = await import(`${base}pyodide.asm.mjs`);
+    const made = await create(settings);
+    if (made.HEAP8.length < memory.length) made.growMemory(memory.length);
+    return made;
+  }
+  const keep = memory ? { _loadSnapshot: memory, createPyodideModule } : { _makeSnapshot: true };
   const python = await loadPyodide({ indexURL: base, ...keep });
   python.unpackArchive(await code, "zip");
   python.runPython("from consensus_lab.site.browser.questions import answer");
