@@ -13,8 +13,8 @@ def with_changes(old: Board, new: Board) -> Board:
     if isinstance(old.body, Tree) and isinstance(new.body, Tree):
         tree = _tree(old.body, new.body)
         woken = len({watch.node for watch in tree.watches if watch.fires})
-        said = tr("{count} client is woken" if woken == 1 else "{count} clients are woken", count=woken)
-        note = Chip(" · ".join(filter(None, (said, new.note.text))), "amber")
+        wakes = tr("{count} client is woken" if woken == 1 else "{count} clients are woken", count=woken)
+        note = Chip(" · ".join(filter(None, (wakes, new.note.text))), "amber")
         return new._replace(body=tree, note=note if woken else new.note)
     return new
 

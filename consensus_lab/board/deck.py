@@ -42,14 +42,14 @@ class Telling(NamedTuple):
     boards: Mapping[str, Callable[[View], Board]] = {}  # more boards, which come before those of the protocol
     sound: Sequence[WorldStep] = ()  # steps after which the story has checked all invariants, and found them true
 
-    def up_to(self, told: int | None) -> Telling:
+    def up_to(self, shared: int | None) -> Telling:
         """For a branch that left the story after this number of steps; None: it has not left it."""
-        if told is None:
+        if shared is None:
             return self
         return self._replace(
-            captions={at: lines for at, lines in self.captions.items() if at <= told},
-            polls={at: poll for at, poll in self.polls.items() if at < told},
-            folds={**{at: fold for at, fold in self.folds.items() if at < told}, told: Fold()},
+            captions={at: lines for at, lines in self.captions.items() if at <= shared},
+            polls={at: poll for at, poll in self.polls.items() if at < shared},
+            folds={**{at: fold for at, fold in self.folds.items() if at < shared}, shared: Fold()},
             highlighted=None,
         )
 
@@ -227,8 +227,8 @@ def telling_of(performance: Performance) -> Telling:
     if story.board and story.board not in boards:
         raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
     sound = min((index for index, _ in performance.violations), default=len(performance.trace))
-    told = Telling(story.title, performance.captions, performance.polls, performance.folds, story.board)
-    return told._replace(highlighted=performance.highlighted, sound=performance.trace[: max(sound, 0)])
+    telling = Telling(story.title, performance.captions, performance.polls, performance.folds, story.board)
+    return telling._replace(highlighted=performance.highlighted, sound=performance.trace[: max(sound, 0)])
 
 
 def deck_of(performance: Performance) -> Deck:

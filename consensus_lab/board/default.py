@@ -40,7 +40,7 @@ def default_board(view: View) -> Board:
             columns[len(names)] = Column(Chip(tr("decided"), "grey"))
             cells[node, len(names)] = Chip(decided, tone_of(decided, "green"), "solid")
     if (service := view.cast.service) is not None:
-        badges |= {node: Chip(service.say(said)) for node, said in view.decisions if node in view.cast.clients}
+        badges |= {node: Chip(service.say(decision)) for node, decision in view.decisions if node in view.cast.clients}
     badges |= {node: Chip(tr("★ leads")) for node, process in view.processes.items() if _leads(process)}
     return Board(badges, Grid(rows, columns, cells))
 

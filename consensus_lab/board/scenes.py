@@ -80,9 +80,9 @@ def _alarm(world: World) -> str:
     if not violations:
         return ""
     first, *others = violations
-    said = tr("✗ {name} is violated: {why}", name=first.invariant.in_words, why=translated(first.witness))
+    violation = tr("✗ {name} is violated: {why}", name=first.invariant.in_words, why=translated(first.witness))
     more = tr(", ").join(other.invariant.name for other in others)
-    return tr("{said} (also {names})", said=said, names=more) if more else said
+    return tr("{violation} (also {names})", violation=violation, names=more) if more else violation
 
 
 def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: World) -> tuple[Arrow, ...]:

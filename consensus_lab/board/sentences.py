@@ -42,20 +42,20 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
     faults = [step.choice for step in shown if step.choice.fault or content_of(step.choice) is None]
     lost = [choice for choice in faults if isinstance(choice, Drop)]
     deliveries = tuple(_delivery(step) for step in shown if isinstance(step.choice, Deliver | Fire | Submit))
-    told = [of_faults([fault for fault in faults if not isinstance(fault, Drop)])]
-    if deliveries and not told[0]:
+    sentences = [of_faults([fault for fault in faults if not isinstance(fault, Drop)])]
+    if deliveries and not sentences[0]:
         event = _event(deliveries, before, after, one.kind if one.is_phase else "")
         if one.kind == LATE and len({type(each.message) for each in deliveries}) > 1:
             what = _what(each.message for each in deliveries)
-            told = [tr("Late messages arrive: {what}.", what=what), _decisions(taken)]
+            sentences = [tr("Late messages arrive: {what}.", what=what), _decisions(taken)]
         else:
-            told = [style.say(event) or (_general(event, shown, taken) if one.shown else tr("Time passes."))]
-    elif told[0]:
-        told.append(_decisions(taken))
+            sentences = [style.say(event) or (_general(event, shown, taken) if one.shown else tr("Time passes."))]
+    elif sentences[0]:
+        sentences.append(_decisions(taken))
     if not shown:
         who = _names(step.choice.actor for step in taken)
-        told = [tr("The {who:disk|disks} of {who} {who:finishes|finish} writing.", who=who), _decisions(taken)]
-    return joined([*told, _losses(lost)])
+        sentences = [tr("The {who:disk|disks} of {who} {who:finishes|finish} writing.", who=who), _decisions(taken)]
+    return joined([*sentences, _losses(lost)])
 
 
 def joined(sentences: Iterable[str]) -> str:
@@ -195,8 +195,8 @@ def _of_links(faults: Sequence[Choice]) -> str:
             one=last.to,
             other=last.sender,
         )
-    told = tr("; ").join(dict.fromkeys(opening(fault, message_text) for fault in faults))
-    return tr("{happened}.", happened=told.replace("the link", "The link", told.startswith("the link")))
+    happened = tr("; ").join(dict.fromkeys(opening(fault, message_text) for fault in faults))
+    return tr("{happened}.", happened=happened.replace("the link", "The link", happened.startswith("the link")))
 
 
 def _names(names: Iterable[Any]) -> Names:

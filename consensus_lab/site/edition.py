@@ -51,13 +51,13 @@ def add_edition(copy: Path, code: str, config: str, sources: Path, only: Collect
         words = json.dumps(_words(code, stories_in(pages)), ensure_ascii=False, separators=(",", ":"))
         (pages / "words.js").write_text(f"window.ConsensusLab = {{words:{words}}};\n", encoding="utf-8")
         expand_pages(pages)
-        told = configured(yaml.safe_load(with_menu(config)), code)
+        settings = configured(yaml.safe_load(with_menu(config)), code)
     index = copy / f"search.{code}.yml"
     if index.is_file():
         search = {"search": _search_for(yaml.safe_load(index.read_text(encoding="utf-8")), pages)}
-        told["plugins"] = [search if each == "search" else each for each in told["plugins"]]
+        settings["plugins"] = [search if each == "search" else each for each in settings["plugins"]]
     configuration = copy / f"mkdocs.{code}.yml"
-    configuration.write_text(yaml.safe_dump(told, allow_unicode=True, sort_keys=False), encoding="utf-8")
+    configuration.write_text(yaml.safe_dump(settings, allow_unicode=True, sort_keys=False), encoding="utf-8")
     return configuration
 
 

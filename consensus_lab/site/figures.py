@@ -66,7 +66,7 @@ def figure(name: str, held: str = "") -> str:
     own = f"{FOLDER}/{file_stem(name)}"
     file, asks = shared() + own, bool(performance.polls)
     title, summary = escape(translated(performance.scenario.title)), escape(translated(performance.scenario.summary))
-    told = [sentence for frame in story(name)["frames"] for sentence in frame["captions"]] + story(name)["closing"]
+    narration = [sentence for frame in story(name)["frames"] for sentence in frame["captions"]] + story(name)["closing"]
     teaser = f'<span class="story-teaser" data-search-exclude>{tr("What happens next?")}</span>' * asks
     return "\n".join(
         (
@@ -77,7 +77,7 @@ def figure(name: str, held: str = "") -> str:
             f'data-held="{held}" data-search-exclude>',
             _poster(name, own),
             '<details class="story-text"><summary>' + tr("The story in words") + f"</summary><p>{summary}</p>",
-            f"<ol>{''.join(f'<li>{escape(translated(sentence))}</li>' for sentence in told)}</ol>",
+            f"<ol>{''.join(f'<li>{escape(translated(sentence))}</li>' for sentence in narration)}</ol>",
             f'<p><a href="{file}.txt">{tr("Every step, as text")}</a></p></details></trace-player>',
             f'<div class="story-command">{tr("Step it yourself:")} <code>consensus-lab play {name}</code></div>',
             "</figure>",

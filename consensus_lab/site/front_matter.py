@@ -9,7 +9,7 @@ from typing import Any
 FRONT = re.compile(r"---\n(.*?)\n---\n", re.DOTALL)
 
 
-def told_by(text: str) -> dict[str, Any]:
+def metadata_of(text: str) -> dict[str, Any]:
     """What the head of a page says; nothing if it has none."""
     import yaml  # mkdocs brings it: without the extra `site`, the build says what to install
 

@@ -60,9 +60,9 @@ def check_menu(config: Path) -> None:
     """Raises BuildFailed if a page is not in the menu, or an entry of the menu has no page."""
     import yaml  # mkdocs brings it
 
-    told: Mapping[str, Any] = yaml.safe_load(config.read_text(encoding="utf-8"))
-    folder = config.parent / told["docs_dir"]
-    listed = set(pages_in(told["nav"]))
+    settings: Mapping[str, Any] = yaml.safe_load(config.read_text(encoding="utf-8"))
+    folder = config.parent / settings["docs_dir"]
+    listed = set(pages_in(settings["nav"]))
     there = {page.relative_to(folder).as_posix() for page in folder.rglob("*.md")}
     if listed != there:
         problems = [f"{page} is not in the menu" for page in sorted(there - listed)]

@@ -10,7 +10,7 @@ from typing import Any
 
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.site.front_matter import body_of, told_by, with_entry
+from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
 from consensus_lab.site.guides import whole_handout
 
 RUNS = Path(__file__).resolve().parents[2] / "site" / "lessons"
@@ -63,21 +63,21 @@ def page(lesson: Lesson) -> str:
     parts = [*sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
     parts += [f"## {tr('How to begin')} {{#how-to-begin}}", start, f"## {tr('Hints')} {{#hints}}", hints(lesson)]
     text = "\n\n".join(part.strip("\n") for part in parts if part.strip())
-    for key, value in frame(lesson, told_by(beside)).items():
+    for key, value in frame(lesson, metadata_of(beside)).items():
         text = with_entry(text, key, value)
     return with_entry(text, "source", f"lessons/{lesson.name}/{readme}")
 
 
-def frame(lesson: Lesson, told: Mapping[str, Any]) -> dict[str, Any]:
-    """What the frame of its page needs (see `course`). `told` has the summary, and the pages to read before it."""
+def frame(lesson: Lesson, metadata: Mapping[str, Any]) -> dict[str, Any]:
+    """What the frame of its page needs (see `course`). `metadata` has the summary, and the pages to read before it."""
     lead = tr("After this lesson you can answer these questions, each by a rule or a prediction of your own")
     return {
         "lead": tr("In this project your own code passes these stages") if lesson.is_project else lead,
         "goals": [exercise.question for exercise in lesson.exercises],
-        "minutes": told.get("minutes") or MINUTES * sum(len(exercise.rules) or 4 for exercise in lesson.exercises),
-        "before": told.get("before", []),
-        "summary": told.get("summary", []),
-        **{key: told[key] for key in ("onward", "hide") if key in told},
+        "minutes": metadata.get("minutes") or MINUTES * sum(len(exercise.rules) or 4 for exercise in lesson.exercises),
+        "before": metadata.get("before", []),
+        "summary": metadata.get("summary", []),
+        **{key: metadata[key] for key in ("onward", "hide") if key in metadata},
     }
 
 

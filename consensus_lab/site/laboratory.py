@@ -31,7 +31,7 @@ NEEDED = (
 """The packages that run in the reader's browser."""
 LEFT_OUT = ("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect")
 """The folders in these packages that no figure uses."""
-SAID = ("board", "checker", "reasons", "recipes", "rules", "runs", "site")
+CATALOGUES = ("board", "checker", "reasons", "recipes", "rules", "runs", "site")
 """The catalogues with what they say, besides the narration of the stories."""
 
 
@@ -53,8 +53,8 @@ def add_laboratory(site: Path) -> str | None:
 
 def sentences_in(code: str) -> dict[str, str]:
     """All that the simulator says in the browser, in this language."""
-    areas = (*SAID, *(name.replace("-", "_") for name in protocols()))
-    return {english: told for area in areas for english, told in translations(code, area).items()}
+    areas = (*CATALOGUES, *(name.replace("-", "_") for name in protocols()))
+    return {english: translation for area in areas for english, translation in translations(code, area).items()}
 
 
 def npm_package(name: str, version: str) -> Path | str:

@@ -26,7 +26,7 @@ def history_figure(name: str) -> str:
     picture, text = _violated(verdict, model) if verdict.offending else _explained(verdict, model)
     command = f"consensus-lab linearizable {file.name if file.is_file() else name}"
     link = f'<a href="{name}" download>{file.name}</a>'
-    said = tr("Judge it yourself with {file}:", file=link) if file.is_file() else tr("Judge it yourself:")
+    invitation = tr("Judge it yourself with {file}:", file=link) if file.is_file() else tr("Judge it yourself:")
     return "\n".join(
         (
             '<figure class="chart history" data-search-exclude>',
@@ -34,7 +34,7 @@ def history_figure(name: str) -> str:
             picture,
             '<details class="story-text"><summary>' + tr("The same as text") + "</summary>",
             f"<pre>{escape(text)}</pre></details>",
-            f'<div class="story-command">{said} <code>{command}</code></div></figure>',
+            f'<div class="story-command">{invitation} <code>{command}</code></div></figure>',
         )
     )
 

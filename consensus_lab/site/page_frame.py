@@ -22,7 +22,7 @@ from typing import Any
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.errors import BuildFailed
-from consensus_lab.site.front_matter import FRONT, body_of, told_by
+from consensus_lab.site.front_matter import FRONT, body_of, metadata_of
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 OPENING = "<!-- opening -->"
@@ -34,13 +34,13 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
 
     `titles` is how a link names each page.
     """
-    told = told_by(text)
-    if not KEYS & told.keys():
+    metadata = metadata_of(text)
+    if not KEYS & metadata.keys():
         return text
     name = page.rpartition("/")[2].removesuffix(".md")
-    missing = [f"its front matter has no {key}" for key in ("goals", "minutes", "summary") if key not in told]
+    missing = [f"its front matter has no {key}" for key in ("goals", "minutes", "summary") if key not in metadata]
     missing += [
-        f"there is no page {other} to read before it" for other in told.get("before", ()) if other not in titles
+        f"there is no page {other} to read before it" for other in metadata.get("before", ()) if other not in titles
     ]
     front, rest = FRONT.match(text), body_of(text)
     title = re.search(r"^# .*\n", rest, re.MULTILINE)
@@ -48,18 +48,18 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
         raise BuildFailed(f"{page}: {'; '.join(missing) or 'there is no title'}")
     head, body = rest[: title.end()], rest[title.end() :].rstrip("\n")
     before, _, after = body.rpartition(OPENING)
-    return f"{front[0]}{head}{before}{opening(told, titles)}{after}\n\n{closing(told, name)}"
+    return f"{front[0]}{head}{before}{opening(metadata, titles)}{after}\n\n{closing(metadata, name)}"
 
 
-def opening(told: Mapping[str, Any], titles: Mapping[str, str]) -> str:
+def opening(metadata: Mapping[str, Any], titles: Mapping[str, str]) -> str:
     """Above the text: goals, time, and what to know before."""
-    known = tr(" and ").join(f"[{titles[page]}]({page}.md)" for page in told.get("before", ()))
+    known = tr(" and ").join(f"[{titles[page]}]({page}.md)" for page in metadata.get("before", ()))
     read = tr("**Read before**: {pages}.", pages=known) + " " if known else ""
-    goals = "".join(f"- {goal}\n" for goal in told["goals"])
+    goals = "".join(f"- {goal}\n" for goal in metadata["goals"])
     return (
         '\n<div class="course-opening" markdown>\n\n'
-        f"**{told.get('lead') or tr('After this page you can')}**\n\n{goals}\n"
-        f"{time(told['minutes'])} {read}"
+        f"**{metadata.get('lead') or tr('After this page you can')}**\n\n{goals}\n"
+        f"{time(metadata['minutes'])} {read}"
         f'<button type="button" class="course-slides">{tr("Slides")}</button>\n\n</div>\n'
     )
 
@@ -71,24 +71,24 @@ def time(minutes: int) -> str:
     return tr("**Time**: {count} minutes.", count=minutes)
 
 
-def closing(told: Mapping[str, Any], name: str) -> str:
+def closing(metadata: Mapping[str, Any], name: str) -> str:
     """Below the text: the summary, the exercises of a lesson, and a box to tick."""
-    points = "".join(f"- {point}\n" for point in told["summary"])
+    points = "".join(f"- {point}\n" for point in metadata["summary"])
     short = f"## {tr('In short')} {{#in-short}}\n\n{points}\n" if points else ""
     box = f'<input type="checkbox" data-page="{escape(name)}">'
     tick = f'<label class="course-done">{box} {tr("I have worked through this page")}</label>'
-    return f"{short}{''.join(map(exercises, lessons_of(told)))}{tick}\n{onward(told)}"
+    return f"{short}{''.join(map(exercises, lessons_of(metadata)))}{tick}\n{onward(metadata)}"
 
 
-def onward(told: Mapping[str, Any]) -> str:
+def onward(metadata: Mapping[str, Any]) -> str:
     """A button for each way on."""
-    buttons = [f"[{words}]({page}.md){{ .md-button }}" for page, words in told.get("onward", {}).items()]
+    buttons = [f"[{words}]({page}.md){{ .md-button }}" for page, words in metadata.get("onward", {}).items()]
     return f"\n{' '.join(buttons)}\n{{ .course-onward }}\n" if buttons else ""
 
 
-def lessons_of(told: Mapping[str, Any]) -> list[str]:
+def lessons_of(metadata: Mapping[str, Any]) -> list[str]:
     """The names of the lessons that follow a page."""
-    named = told.get("lesson", [])
+    named = metadata.get("lesson", [])
     return [named] if isinstance(named, str) else list(named)
 
 
@@ -96,6 +96,6 @@ def exercises(name: str) -> str:
     """The way from a page to its lesson: the handout, and what its exercises ask."""
     lesson = find_lesson(name)
     asked = "".join(f"- {exercise.question}\n" for exercise in lesson.exercises)
-    told = {"number": int(lesson.name[:2]), "title": lesson.title, "page": f"lesson-{lesson.short}.md"}
-    said = tr("**Now write it**. [Lesson {number}, {title}]({page}), has these exercises:", **told)
-    return f"{said}\n\n{asked}\n"
+    values = {"number": int(lesson.name[:2]), "title": lesson.title, "page": f"lesson-{lesson.short}.md"}
+    invitation = tr("**Now write it**. [Lesson {number}, {title}]({page}), has these exercises:", **values)
+    return f"{invitation}\n\n{asked}\n"

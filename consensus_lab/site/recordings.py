@@ -87,10 +87,10 @@ def _explained(name: str, spoken: str) -> dict[str, str]:
         paths = {part: Path(folder, part) for part in files}
         for part, path in paths.items():
             path.write_bytes(files[part])
-        parts = {part: _told([path]) for part, path in paths.items() if not part.startswith("answers")}
+        parts = {part: _as_html([path]) for part, path in paths.items() if not part.startswith("answers")}
         for part, path in paths.items():
             if part.startswith("answers"):
-                parts[part] = _told([paths[part.replace("answers", "requests")], path], shown=1)
+                parts[part] = _as_html([paths[part.replace("answers", "requests")], path], shown=1)
     return parts | {"code": code}
 
 
@@ -153,11 +153,11 @@ def _source(script: ModuleType) -> str:
     return "\n\n".join(inspect.getsource(each) for each in functions)
 
 
-def _told(files: list[Path], shown: int = 0) -> str:
+def _as_html(files: list[Path], shown: int = 0) -> str:
     """What `consensus-lab zk explain --bytes` says of these files, from the one with this index on."""
     asked: dict[int, Any] = {}
-    told = ["".join(_row(piece) for piece in explain(file, asked)) for file in files]
-    return f'<dl class="recorded" data-search-exclude>{"".join(told[shown:])}</dl>'
+    rows = ["".join(_row(piece) for piece in explain(file, asked)) for file in files]
+    return f'<dl class="recorded" data-search-exclude>{"".join(rows[shown:])}</dl>'
 
 
 def _row(piece: Piece) -> str:

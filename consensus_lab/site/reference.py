@@ -80,7 +80,7 @@ def _entry(name: str) -> Iterator[str]:
         yield f"In `{client.__name__}`.\n"
     if not (inspect.isclass(value) or inspect.isfunction(value)) or value.__module__ == "builtins":
         homes = (sys.modules[f"{kernel.__name__}.{home}"] for home in ("cast", "message", "effect"))
-        yield next(told[name] for home in homes if name in (told := _variables(home))) + "\n"
+        yield next(variables[name] for home in homes if name in (variables := _variables(home))) + "\n"
     elif inspect.isfunction(value):
         yield f"`{name}{_parameters(value)}`\n:   {_indented(_prose(value))}\n"
     else:

@@ -19,11 +19,11 @@ class Branch:
     costs: list[tuple[int, int]] = field(default_factory=lambda: [(0, 0)])  # messages and forced writes so far
 
     @property
-    def told(self) -> int | None:
+    def narrated(self) -> int | None:
         """Up to which step the narration of the script fits this history; None: to its end."""
         if self.parent is None:
             return None
-        above = self.parent.told
+        above = self.parent.narrated
         return self.shared if above is None else min(self.shared, above)
 
     def fork(self, at: int, name: str) -> Branch:

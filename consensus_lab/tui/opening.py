@@ -131,7 +131,7 @@ def narration_of(record: Record) -> Mapping[int, list[str]]:
     steps, captions = len(record.lines), record.captions
     if record.header.picker.startswith("seeded") or not all(at in captions for at in range(steps)):
         return captions
-    return {at: told for at, lines in captions.items() if (told := lines[:-1] if at < steps else lines)}
+    return {at: kept for at, lines in captions.items() if (kept := lines[:-1] if at < steps else lines)}
 
 
 def picker_of(record: Record) -> Picker:

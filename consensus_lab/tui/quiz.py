@@ -98,8 +98,8 @@ class Votes:
 
 def _in_the_story(session: Session, steps: int) -> bool:
     """Whether this branch has so many steps in common with the story."""
-    told = session.branch.told
-    return told is None or steps <= told
+    narrated = session.branch.narrated
+    return narrated is None or steps <= narrated
 
 
 def open_questions(session: Session) -> list[int]:

@@ -57,7 +57,7 @@ class Session:
         self.notice = ""  # the reason why something could not be done, or the last change of the history
         self.polls: dict[int, Poll] = {}  # the questions, by the number of steps before them
         self.votes: dict[int, Votes] = {}  # on those that were asked
-        self.telling = Telling(captions=self.captions)  # what the board is told of the story
+        self.telling = Telling(captions=self.captions)  # what the board knows of the story
         self.source = ""  # the opened scenario or file
         self.recorded: Sequence[StepLine] = ()  # the lines of a trace, to which its steps are compared
         self.change: tuple[int, str] | None = None  # the first step that is not as recorded, and how it differs
@@ -104,14 +104,14 @@ class Session:
     def narration(self, cursor: int | None = None, branch: Branch | None = None) -> list[str]:
         """The sentences of the script after so many steps of a branch: by default, where the cursor is."""
         at = self.cursor if cursor is None else cursor
-        told = (branch or self.branch).told
-        return self.captions.get(at, []) if told is None or at <= told else []
+        narrated = (branch or self.branch).narrated
+        return self.captions.get(at, []) if narrated is None or at <= narrated else []
 
     @property
     def last_narration(self) -> tuple[int, list[str]]:
         """The last sentences up to the cursor, and the number of steps before them."""
-        told = self.branch.told
-        known = [at for at in self.captions if at <= self.cursor and (told is None or at <= told)]
+        narrated = self.branch.narrated
+        known = [at for at in self.captions if at <= self.cursor and (narrated is None or at <= narrated)]
         at = max(known, default=0)
         return at, self.narration(at)
 
@@ -152,8 +152,8 @@ class Session:
         """Whether the cursor is where the script or the trace could not be followed any further."""
         if self.failure is None or self.loading or self.cursor != self._ended:
             return False
-        told = self.branch.told
-        return told is None or told >= self._ended
+        narrated = self.branch.narrated
+        return narrated is None or narrated >= self._ended
 
     def taken(self) -> Iterator[tuple[World, WorldStep]]:
         """Each step of any branch that the viewer has seen, once, with the world before it."""
@@ -173,14 +173,14 @@ class Session:
             main.extend(islice(self._script, min(most, sys.maxsize)))
         except (Diverged, RuleFailed, Impossible) as error:
             self.failure = describe_error(error)
-        loaded = len(main) - before
+        count = len(main) - before
         if self.change is None and self.recorded:
             lines = zip(self.recorded[before:], main[before:], strict=False)
             found = ((number, change_in(line, step)) for number, (line, step) in enumerate(lines, before + 1))
             self.change = next(((number, change) for number, change in found if change), None)
-        if loaded < most:
+        if count < most:
             self._script, self._ended = None, len(main)
-        return loaded
+        return count
 
     @property
     def loading(self) -> bool:
@@ -232,8 +232,8 @@ class Session:
         self.steps.extend(passed[len(self.steps) - self.cursor :])
         self.goto(self.cursor + len(passed))
 
-    def run_until(self, *stops: Stop, told: bool = False) -> bool:
-        """Go on to the first step after which one of these holds; `told`: narration stops it, too.
+    def run_until(self, *stops: Stop, at_narration: bool = False) -> bool:
+        """Go on to the first step after which one of these holds; `at_narration`: narration stops it, too.
 
         False if that does not happen in the recorded steps, nor in MOST_STEPS after them. Then nothing has changed, and
         a notice says what was expected.
@@ -246,7 +246,9 @@ class Session:
             if step is None:
                 break
             passed.append(step)
-            if (told and self.narration(self.cursor + len(passed))) or any(stop.holds(before, step) for stop in stops):
+            if (at_narration and self.narration(self.cursor + len(passed))) or any(
+                stop.holds(before, step) for stop in stops
+            ):
                 self._arrive(passed)
                 return True
         missed = tr(" or ").join(stop.text for stop in stops)
@@ -259,7 +261,9 @@ class Session:
     def seek(self, direction: int) -> None:
         """Go to the next (1) or previous (-1) place where a reader would stop."""
         if direction > 0:
-            self.run_until(replace(OF_INTEREST, text=tr("a fault, a decision, a new leader or narration")), told=True)
+            self.run_until(
+                replace(OF_INTEREST, text=tr("a fault, a decision, a new leader or narration")), at_narration=True
+            )
             return
         cursor = self.cursor - 1
         while cursor > 0 and not self.is_notable(cursor):
@@ -272,9 +276,9 @@ class Session:
 
     def follow(self, direction: int) -> None:
         """Go to the next (1) or previous (-1) sentences of the story, however many steps that takes."""
-        told = sorted(at for at in self.captions if self.narration(at))
-        after = [at for at in told if at > self.cursor]
-        before = [at for at in told if at < self.cursor]
+        captioned = sorted(at for at in self.captions if self.narration(at))
+        after = [at for at in captioned if at > self.cursor]
+        before = [at for at in captioned if at < self.cursor]
         if direction > 0 and not after:
             self.end()
             self.notice = tr("The story has no further narration. This is its end.")

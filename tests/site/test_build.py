@@ -16,7 +16,7 @@ from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.build import MARK, SOURCES, build
 from consensus_lab.site.errors import BuildFailed
-from consensus_lab.site.front_matter import told_by
+from consensus_lab.site.front_matter import metadata_of
 from consensus_lab.site.pages import expand
 from tests.conftest import REPO
 
@@ -117,7 +117,7 @@ def test_every_page_says_what_it_is_for_and_leads_on(site, language):
     assert len(pages) > 30
     for name, text in pages.items():
         wanted = [*FRAME[language], f'data-page="{name}"']
-        if not name.startswith("lesson-") and "lesson" in told_by(
+        if not name.startswith("lesson-") and "lesson" in metadata_of(
             (SOURCES / "pages" / f"{name}.md").read_text("utf-8")
         ):
             wanted.append(EXERCISES[language])

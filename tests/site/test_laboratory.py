@@ -119,12 +119,12 @@ def test_the_editor_stands_beside_the_picture_and_begins_with_a_rule_of_the_page
 
 def test_a_changed_rule_sends_the_same_steps_another_way(story):
     story.edit("Participant.vote", "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)")
-    story.said(".lab-told", "Here your rule first makes a difference")
+    story.said(".lab-status", "Here your rule first makes a difference")
     assert story.do("deck.rounds.filter((round) => round.narration)") == []
     story.edit("Participant.vote", "def vote(self, request, ctx):\n    return nobody")
-    story.said(".lab-told", "Line 2 of your rule")
+    story.said(".lab-status", "Line 2 of your rule")
     story.edit("Participant.vote", "def vote(self, request, ctx):\n    while True:\n        pass")
-    story.said(".lab-told", "does it ever end? (your rule, line 3)")
+    story.said(".lab-status", "does it ever end? (your rule, line 3)")
     story.find(".lab-undo").click()
     story.until(lambda: story.do("deck.rounds.filter((round) => round.narration)"))
 
@@ -133,7 +133,7 @@ def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board(story
     story.find(".lab-check").click()
     story.said(".lab-verdict", "proved within this bound")
     story.edit("Coordinator.give_up", "def give_up(self, overdue, ctx):\n    self.conclude(Commit(overdue.tx), ctx)")
-    story.said(".lab-told", "Your rule is in force")
+    story.said(".lab-status", "Your rule is in force")
     story.do("go(0)")  # before anybody has voted
     story.find(".lab-check").click()
     story.until(lambda: "counterexample" in story.texts(".lab-branch"))
@@ -154,6 +154,27 @@ def test_a_link_shows_a_changed_rule_and_runs_nothing_before_the_reader_agrees(t
     assert "Commit(overdue.tx)" in linked.find(".lab-linked").text
     assert not linked.browser.execute_script("return ConsensusLab.python.life")
     assert linked.take_over().choices == choices
+
+
+GROWN = """
+const [address, done] = arguments;
+const boot = (memory) => new Promise((resolve) => {
+  const worker = new Worker(`${address}player/worker.mjs`, { type: "module" });
+  worker.onmessage = ({ data }) => { worker.terminate(); resolve(data); };
+  worker.postMessage({ boot: { base: `${address}laboratory/`, memory, language: "en" } });
+});
+boot(null).then(({ memory }) => {
+  const grown = new Uint8Array(memory.length + 2 ** 25);
+  grown.set(memory);
+  return boot(grown);
+}).then(({ booted, broken }) => done(broken || booted));
+"""
+
+
+def test_python_starts_again_from_a_memory_that_has_grown(browser, address):
+    browser.get(address)
+    browser.set_script_timeout(STARTS)
+    assert browser.execute_async_script(GROWN, address) is True
 
 
 def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):

@@ -70,8 +70,8 @@ def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
     drawn = [_scene(scene, plans[type(scene.board.body)], size) for scene in frame.scenes]
     height = ceil(max(bottom for _, bottom in drawn) + below)
     pictures = {}
-    for scene, (parts, _), told in zip(frame.scenes, drawn, keys, strict=True):
-        parts.append(legend(told, height - size.margin - key_height, size)[0])
+    for scene, (parts, _), entries in zip(frame.scenes, drawn, keys, strict=True):
+        parts.append(legend(entries, height - size.margin - key_height, size)[0])
         if scene.alarm:
             parts.append(rectangle(Box(2, 2, size.width - 2, height - 2), "thick red"))
         pictures[id(scene)] = Picture([part for part in parts if part], height)

@@ -26,13 +26,13 @@ REACHES: dict[Fate, float] = {"arrived": 1, "refused": 1, "lost": 0.72, "flying"
 PLACES = (0.5, 0.36, 0.64, 0.22, 0.78)
 
 
-class Line(NamedTuple):
+class Bundle(NamedTuple):
     """The messages that go the same way and have the same fate."""
 
     arrows: tuple[Arrow, ...]
     way: Route
 
-    def says(self, short: bool) -> tuple[str, ...]:
+    def label(self, short: bool) -> tuple[str, ...]:
         """The lines of its label."""
         return (*dict.fromkeys(each.name if short else each.label for each in self.arrows), *fate_words(self.arrows[0]))
 
@@ -86,41 +86,49 @@ def draw_traffic(stage: Stage, arrows: tuple[Arrow, ...], size: int) -> Traffic:
 def _traffic(stage: Stage, arrows: tuple[Arrow, ...], size: int, _language: str) -> Traffic:
     seated = {seat.name for seat in stage.seats}
     unseated = [arrow for arrow in arrows if not {arrow.sender, arrow.to} <= seated]
-    lines = _lines(stage, [arrow for arrow in arrows if arrow not in unseated])
-    labels, failed = _labels(stage, lines, size, short=len(lines) > MANY)
-    if failed and len(lines) <= MANY:
-        labels, failed = _labels(stage, lines, size, short=True)
-    left_over = (*unseated, *(arrow for line in failed for arrow in line.arrows))
-    drawn = tuple(draw_arrow(line.way, line.arrows[0], len(lines) > MANY) for line in lines)
+    bundles = _bundles(stage, [arrow for arrow in arrows if arrow not in unseated])
+    labels, failed = _labels(stage, bundles, size, short=len(bundles) > MANY)
+    if failed and len(bundles) <= MANY:
+        labels, failed = _labels(stage, bundles, size, short=True)
+    left_over = (*unseated, *(arrow for bundle in failed for arrow in bundle.arrows))
+    drawn = tuple(draw_arrow(bundle.way, bundle.arrows[0], len(bundles) > MANY) for bundle in bundles)
     return Traffic(drawn, tuple(labels), left_over)
 
 
-def _lines(stage: Stage, arrows: Sequence[Arrow]) -> list[Line]:
+def _bundles(stage: Stage, arrows: Sequence[Arrow]) -> list[Bundle]:
     ways: dict[tuple[str, str], dict[Fate, list[Arrow]]] = {}
     for arrow in arrows:
         ways.setdefault((arrow.sender, arrow.to), {}).setdefault(arrow.fate, []).append(arrow)
     apart = {ends: ends[::-1] in ways and len(ways) <= MANY for ends in ways}
     return [
-        Line(tuple(same), route(stage, sender, to, 2 * lane + apart[sender, to]).part(0, REACHES[fate]))
+        Bundle(tuple(same), route(stage, sender, to, 2 * lane + apart[sender, to]).part(0, REACHES[fate]))
         for (sender, to), fates in ways.items()
         for lane, (fate, same) in enumerate(fates.items())
     ]
 
 
-def _labels(stage: Stage, lines: list[Line], size: int, short: bool) -> tuple[list[str], list[Line]]:
-    """The labels that have found a place, and the lines whose labels have not."""
-    said = [line.says(short) for line in lines]
-    sharing: dict[object, list[Line]] = {}
-    for at, (line, says) in enumerate(zip(lines, said, strict=True)):
-        key = None if len(set(said)) == 1 or len(lines) > MANY else at if len(lines) <= FEW else line.arrows[0].sender
-        sharing.setdefault((says, key), []).append(line)
+def _labels(stage: Stage, bundles: list[Bundle], size: int, short: bool) -> tuple[list[str], list[Bundle]]:
+    """The labels that have found a place, and the bundles whose labels have not."""
+    texts = [bundle.label(short) for bundle in bundles]
+    sharing: dict[object, list[Bundle]] = {}
+    for at, (bundle, label) in enumerate(zip(bundles, texts, strict=True)):
+        key = (
+            None
+            if len(set(texts)) == 1 or len(bundles) > MANY
+            else at
+            if len(bundles) <= FEW
+            else bundle.arrows[0].sender
+        )
+        sharing.setdefault((label, key), []).append(bundle)
     taken = [box for seat in stage.seats for box in (seat.pill, seat.badge) if box.width]
-    taken += [around(*line.way.end, 14, 14) for line in lines if len(lines) <= MANY]
+    taken += [around(*bundle.way.end, 14, 14) for bundle in bundles if len(bundles) <= MANY]
     labels, failed = [], []
     for same in sharing.values():
-        says = same[0].says(short)
-        others = [line.way.point(t) for line, told in zip(lines, said, strict=True) if told != says for t in PLACES]
-        found = _place(says, size, same, stage.area, taken, others) if len(says) <= 4 else None
+        label = same[0].label(short)
+        others = [
+            bundle.way.point(t) for bundle, text in zip(bundles, texts, strict=True) if text != label for t in PLACES
+        ]
+        found = _place(label, size, same, stage.area, taken, others) if len(label) <= 4 else None
         if found is None:
             failed += same
             if not short:
@@ -133,15 +141,15 @@ def _labels(stage: Stage, lines: list[Line], size: int, short: bool) -> tuple[li
 
 
 def _place(
-    says: tuple[str, ...], size: int, lines: list[Line], area: Box, taken: list[Box], others: list[Point]
+    label: tuple[str, ...], size: int, bundles: list[Bundle], area: Box, taken: list[Box], others: list[Point]
 ) -> tuple[Box, Block] | None:
     """The first free place that covers no arrow with another label, or else the one that covers least of them."""
     best: tuple[int, Box, Block] | None = None
-    forms = (stacked([block(text, size, True, room, 10_000) for text in says]) for room in (230, 120))
+    forms = (stacked([block(text, size, True, room, 10_000) for text in label]) for room in (230, 120))
     for words in dict.fromkeys(forms):
         if words.width + 10 > area.width or words.height + 4 > area.height or len(words.lines) > 4:
             continue
-        for box in _places(lines, words.width + 10, words.height + 4, area):
+        for box in _places(bundles, words.width + 10, words.height + 4, area):
             left, top, right, bottom = box
             if any(left < b[2] + 1 and b[0] - 1 < right and top < b[3] + 1 and b[1] - 1 < bottom for b in taken):
                 continue
@@ -153,17 +161,17 @@ def _place(
     return best and best[1:]
 
 
-def _places(lines: list[Line], wide: float, high: float, area: Box) -> Iterator[Box]:
+def _places(bundles: list[Bundle], wide: float, high: float, area: Box) -> Iterator[Box]:
     """On the arrows, where enough of them stays in sight; then beside them. The middle one of a fan comes first."""
-    middle = sorted(lines, key=lambda line: abs(lines.index(line) - (len(lines) - 1) / 2))[:4]
-    spots = [(line.way, t) for line in middle for t in PLACES]
+    middle = sorted(bundles, key=lambda bundle: abs(bundles.index(bundle) - (len(bundles) - 1) / 2))[:4]
+    spots = [(bundle.way, t) for bundle in middle for t in PLACES]
 
     def inside(x: float, y: float) -> Box:
         x = min(max(x, area.left + wide / 2), area.right - wide / 2)
         return around(round(x), round(min(max(y, area.top + high / 2), area.bottom - high / 2)), wide, high)
 
-    for t in PLACES if len(lines) == 2 else ():  # between the two, if it is near to both
-        (x0, y0), (x1, y1) = (line.way.point(t) for line in lines)
+    for t in PLACES if len(bundles) == 2 else ():  # between the two, if it is near to both
+        (x0, y0), (x1, y1) = (bundle.way.point(t) for bundle in bundles)
         if abs(x1 - x0) < wide + 110 and abs(y1 - y0) < high + 50:
             yield inside((x0 + x1) / 2, (y0 + y1) / 2)
     for way, t in spots:

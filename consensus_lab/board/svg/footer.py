@@ -53,8 +53,8 @@ class Footer:
         short = len(lines) > MOST_LINES
         lines = _grouped(arrows, "name") if short else lines
         for same in min(lines, _grouped(arrows, "fate"), key=len) if len(lines) > MOST_LINES else lines:
-            said = tr(", ").join(dict.fromkeys(arrow.name if short else arrow.label for arrow in same))
-            self._message(same, " ".join((said, *fate_words(same[0]))))
+            labels = tr(", ").join(dict.fromkeys(arrow.name if short else arrow.label for arrow in same))
+            self._message(same, " ".join((labels, *fate_words(same[0]))))
 
     def _message(self, same: Sequence[Arrow], label: str) -> None:
         size = self.size

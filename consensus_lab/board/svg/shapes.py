@@ -118,8 +118,8 @@ def _sign(x: float, y: float, gone: bool) -> str:
 
 def group(classes: str, inside: str, **data: str) -> str:
     """Elements that belong together, with data attributes for the scripts of a page."""
-    told = "".join(f' data-{name}="{escape(clean(value))}"' for name, value in data.items())
-    return f'<g class="{classes}"{told}>{inside}</g>'
+    attributes = "".join(f' data-{name}="{escape(clean(value))}"' for name, value in data.items())
+    return f'<g class="{classes}"{attributes}>{inside}</g>'
 
 
 def clean(text: str) -> str:

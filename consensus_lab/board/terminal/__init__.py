@@ -76,10 +76,10 @@ def _title(canvas: Canvas, title: str, status: str, area: Area) -> int:
     for y, line in enumerate(lines, area.top):
         canvas.put(area.left, y, line, bold=True)
     y = area.top + len(lines) - (width_of(lines[-1]) + width_of(status) + 2 <= area.width)
-    said = wrapped(status, area.width)
-    for place, line in enumerate(said):
+    status_lines = wrapped(status, area.width)
+    for place, line in enumerate(status_lines):
         canvas.put(area.left + area.width - width_of(line), y + place, line, "amber", bold=True)
-    return max(area.top + len(lines), y + len(said))
+    return max(area.top + len(lines), y + len(status_lines))
 
 
 def _strip(canvas: Canvas, slide: Slide, area: Area) -> None:

@@ -96,14 +96,14 @@ def _tone(arrows: Sequence[Arrow]) -> str:
 
 def _labels(canvas: Canvas, gap: Gap, x: int, hub: Address | None, arrows: Sequence[Arrow]) -> None:
     """Equal labels are written once; different ones each at the end that they do not share."""
-    is_uniform, said = len({arrow.label for arrow in arrows}) == 1, set[object]()
+    is_uniform, labelled = len({arrow.label for arrow in arrows}) == 1, set[object]()
     for arrow in sorted(arrows, key=lambda arrow: _lines(gap, arrow, hub)):
         lines = _lines(gap, arrow, hub)
         canvas.spots += [Spot(x - 1, y, gap.right - x + 2, 1, arrow) for y in lines[:1]]
-        if (is_uniform and said) or lines[0] in said:
+        if (is_uniform and labelled) or lines[0] in labelled:
             continue
         if any(_label(canvas, gap, x, y, text) for text in (arrow.label, arrow.name) for y in lines):
-            said.add(lines[0])
+            labelled.add(lines[0])
 
 
 def _lines(gap: Gap, arrow: Arrow, hub: Address | None) -> list[int]:

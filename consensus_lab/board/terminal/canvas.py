@@ -117,19 +117,21 @@ class Canvas:
 
     def card(self, x: int, y: int, width: int, card: Card, height: int, is_active: bool, is_cut_off: bool) -> None:
         """A node, with its name in the frame and its badge inside. Without room for a frame, both are in one line."""
-        name, told = card.name + " ✂" * is_cut_off, card.badge
+        name, badge = card.name + " ✂" * is_cut_off, card.badge
         tone = "grey" if card.status == "down" else "ink"
         self.spots.append(Spot(x, y - height // 2, width, height, card.name))
         if height == 1:
-            self.put(self.put(x + 1, y, name, tone, bold=True) + 1, y, told.text, told.tone)
+            self.put(self.put(x + 1, y, name, tone, bold=True) + 1, y, badge.text, badge.tone)
             return
         frame = (
-            Chip("", told.tone, "dashed") if card.status != "up" else Chip("", "ink" if is_active else "grey", "hollow")
+            Chip("", badge.tone, "dashed")
+            if card.status != "up"
+            else Chip("", "ink" if is_active else "grey", "hollow")
         )
         self.chip(x, y, width, frame, height)
-        if told.text:
+        if badge.text:
             self.put(x + 1, y - height // 2, f" {name} ", tone, bold=True)
-            self.put(x + 2, y, told.text, told.tone, bold=told.tone != "grey")
+            self.put(x + 2, y, badge.text, badge.tone, bold=badge.tone != "grey")
         else:
             self.put(x + 2, y, name, tone, bold=True)
 

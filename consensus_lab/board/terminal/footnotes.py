@@ -36,5 +36,5 @@ def _scene(scene: Scene, widest: int) -> tuple[Scene, str]:
     cards = tuple(
         card._replace(badge=chip(card.badge), role=card.role * (width_of(card.role) <= widest)) for card in scene.cards
     )
-    said = "   ".join(f"{mark} {words}" for words, mark in notes.items())
-    return replace(scene, board=scene.board._replace(body=body), cards=cards), said
+    footnotes = "   ".join(f"{mark} {words}" for words, mark in notes.items())
+    return replace(scene, board=scene.board._replace(body=body), cards=cards), footnotes

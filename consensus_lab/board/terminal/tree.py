@@ -25,7 +25,7 @@ class Plan(NamedTuple):
     items_width: int
     lane: int  # for the lines of watches
     card_width: int
-    said_width: int  # for what a node sends or gets
+    message_width: int  # for what a node sends or gets
 
 
 def plan_tree(frame: Frame, width: int, height: int) -> Plan | None:
@@ -52,10 +52,10 @@ def plan_tree(frame: Frame, width: int, height: int) -> Plan | None:
     if free < 4 + min(buses, 2):
         return None
     lane = min(free, words + 2 * min(buses, 4) + 2)
-    said = max((width_of(_said(scene, node)[0]) + 1 for scene in frame.scenes for node in frame.nodes), default=0)
-    said_width = said if lane + said <= free else 0
+    longest = max((width_of(_message(scene, node)[0]) + 1 for scene in frame.scenes for node in frame.nodes), default=0)
+    message_width = longest if lane + longest <= free else 0
     return Plan(
-        rows, items, nodes, items_width, lane + min(free - lane - said_width, width // 8), card_width, said_width
+        rows, items, nodes, items_width, lane + min(free - lane - message_width, width // 8), card_width, message_width
     )
 
 
@@ -85,7 +85,7 @@ def _beside(item: Item, has_line: bool) -> str:
     return "".join(f" {part}" for part in (item.detail, owner) if part)
 
 
-def _said(scene: Scene, node: Address) -> tuple[str, str]:
+def _message(scene: Scene, node: Address) -> tuple[str, str]:
     """What a node sends or gets in this round, and its tone."""
     for arrow in scene.arrows:
         if arrow.sender == node and arrow.fate == "lost":
@@ -106,7 +106,7 @@ def draw_tree(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
     tree = scene.board.body
     assert isinstance(tree, Tree)
     lines = plan.rows.middles(area.top, area.height)
-    left = area.left + (area.width - plan.items_width - plan.lane - plan.card_width - plan.said_width) // 2
+    left = area.left + (area.width - plan.items_width - plan.lane - plan.card_width - plan.message_width) // 2
     cards = left + plan.items_width + plan.lane
     ends = {}
     for path, item in sorted(tree.items.items()):
@@ -129,8 +129,8 @@ def draw_tree(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
     for card in scene.cards:
         y = nodes[card.name]
         draw_card(canvas, scene, with_role(card) if size > 1 else card, cards, y, plan.card_width, size)
-        text, tone = _said(scene, card.name)
-        if plan.said_width and text:
+        text, tone = _message(scene, card.name)
+        if plan.message_width and text:
             canvas.put(cards + plan.card_width + 1, y, text, tone, bold=True)
             arrow = next(arrow for arrow in scene.arrows if card.name in arrow[:2])
             canvas.spots.append(Spot(cards + plan.card_width + 1, y, width_of(text), 1, arrow))

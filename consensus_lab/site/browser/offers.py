@@ -32,7 +32,7 @@ def offers_in(world: World, requests: Sequence[Submit]) -> Json:
         for envelope in flight:
             reset = Reset(*sorted(envelope.link))
             if world.refusal(reset) is None:
-                offers.append(_said(reset, tr("lose it, with its connection")) | {"message": envelope.serial})
+                offers.append(_entry(reset, tr("lose it, with its connection")) | {"message": envelope.serial})
     return {"offers": offers, "flight": list(map(_in_flight, flight))}
 
 
@@ -49,18 +49,18 @@ def _in_flight(envelope: Envelope) -> Json:
 
 
 def _offer(choice: Choice, world: World) -> Json:
-    said = _said(choice, in_words(choice, world))
+    entry = _entry(choice, in_words(choice, world))
     if isinstance(choice, OfEnvelope):
-        return said | {"message": choice.envelope(world).serial}
+        return entry | {"message": choice.envelope(world).serial}
     if isinstance(choice, Cut | Heal | Reset):
-        return said | {"node": choice.sender, "fine": not isinstance(choice, Heal)}
+        return entry | {"node": choice.sender, "fine": not isinstance(choice, Heal)}
     if choice.actor is None:
-        return said | {"network": True, "fine": isinstance(choice, Partition) and min(map(len, choice.sides)) > 1}
-    said |= {"node": choice.actor, "fine": choice.verb == "sync" or (isinstance(choice, Crash) and choice.torn)}
-    return said | ({"request": render(choice.request)} if isinstance(choice, Submit) else {})
+        return entry | {"network": True, "fine": isinstance(choice, Partition) and min(map(len, choice.sides)) > 1}
+    entry |= {"node": choice.actor, "fine": choice.verb == "sync" or (isinstance(choice, Crash) and choice.torn)}
+    return entry | ({"request": render(choice.request)} if isinstance(choice, Submit) else {})
 
 
-def _said(choice: Choice, words: str) -> Json:
+def _entry(choice: Choice, words: str) -> Json:
     return {"choice": str(choice), "verb": choice.verb, "fault": choice.fault, "words": words}
 
 

@@ -20,12 +20,12 @@ Place = Mapping[str, int]
 class Run:
     """It only grows at its end. Any other choice makes a new run, so the reader loses none."""
 
-    def __init__(self, start: World, steps: Sequence[WorldStep], telling: Telling, told: int) -> None:
-        """The first `told` steps are the story's own, and `telling` narrates no others."""
+    def __init__(self, start: World, steps: Sequence[WorldStep], telling: Telling, narrated: int) -> None:
+        """The first `narrated` steps are the story's own, and `telling` narrates no others."""
         self.start = start
         self.steps = list(steps)
         self.telling = telling
-        self.told = told
+        self.narrated = narrated
         self.deck = Deck(start, steps, telling)
         self._fallen: dict[str, tuple[int, Violation]] = {}  # the first violation of each invariant
         self._judged = 0
@@ -50,8 +50,8 @@ class Run:
     def branch(self, way: Sequence[WorldStep]) -> Run:
         """A run of these steps, with the narration of those that it shares with this one."""
         shared = next((index for index, step in enumerate(way) if step is not self.steps[index]), len(way))
-        told = min(shared, self.told)
-        return Run(self.start, way, self.telling.up_to(told), told)
+        narrated = min(shared, self.narrated)
+        return Run(self.start, way, self.telling.up_to(narrated), narrated)
 
     def extend(self, steps: Sequence[WorldStep]) -> None:
         self.steps += steps
@@ -63,7 +63,7 @@ class Run:
             for violation in self.steps[index].world.violations():
                 self._fallen.setdefault(violation.invariant.name, (index, violation))
         self._judged = len(self.steps)
-        own = {index: [sentence(self.steps[index])] for index in range(self.told, len(self.steps))}
+        own = {index: [sentence(self.steps[index])] for index in range(self.narrated, len(self.steps))}
         captions, fallen = {**self.telling.captions, **own}, tuple(self._fallen.values())
         trace = WorldTrace(self.steps)
         return export(replace(story, start=self.start, trace=trace, captions=captions, violations=fallen, polls={}))

@@ -115,8 +115,8 @@ def _finding(verdict: Verdict, performance: Performance, notes: list[str], *, fr
     states = verdict.progress.distinct
     assert isinstance(verdict.claim, Always)
     if verdict.proved and states <= 1:
-        said = tr("Go back to an earlier moment, or allow a fault or a timeout.")
-        return Finding(Ruling.NOT_JUDGED.value, tr("Nothing was checked: nothing more can happen here."), [said], 1)
+        advice = tr("Go back to an earlier moment, or allow a fault or a timeout.")
+        return Finding(Ruling.NOT_JUDGED.value, tr("Nothing was checked: nothing more can happen here."), [advice], 1)
     details = [
         tr(
             "Searched from the start: {count} states." if from_start else "Searched from here: {count} states.",

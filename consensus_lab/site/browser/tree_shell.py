@@ -40,16 +40,16 @@ class TreeShell:
         server = Server(Database(self.tree), Settings(digest_enabled=False, extended_types=True), Now(wall, 0))
         self.system = InMemory(server, TIMEOUT)
         self.system.greet()
-        self.said: list[str] = []
+        self.output: list[str] = []
         self.refused = False
         self.context = commands.Context(self.system.zk, self._show)
 
     def _show(self, what: object) -> None:
-        self.said.append(str(what))
+        self.output.append(str(what))
 
     def run(self, line: str) -> None:
-        """Run one line. `said` is its output."""
-        self.said, self.refused = [], False
+        """Run one line. `output` is its output."""
+        self.output, self.refused = [], False
         self.system.wait(1)
         try:
             if words := shlex.split(line, comments=True):
@@ -62,7 +62,7 @@ class TreeShell:
         system, known = self.system, {key: each for key, each in commands.COMMANDS.items() if key not in LEFT_OUT}
         if name == "help":
             usages = [usage.text for usage, _, _ in known.values()] + ["close", "connect", "wait seconds"]
-            self.said += sorted(usages, key=str.lower)
+            self.output += sorted(usages, key=str.lower)
         elif name == "wait":
             if len(words) != 1 or not words[0].isdecimal() or int(words[0]) > LONGEST_WAIT:
                 raise ValueError(tr("wait takes a number of seconds up to {most}.", most=LONGEST_WAIT))
@@ -115,4 +115,4 @@ def after_lines(lines: Sequence[str], wall: int) -> dict[str, Any]:
     before = shell.nodes()
     for line in lines[-1:]:
         shell.run(line)
-    return {"said": shell.said, "refused": shell.refused, "before": before, "nodes": shell.nodes()}
+    return {"said": shell.output, "refused": shell.refused, "before": before, "nodes": shell.nodes()}

@@ -31,7 +31,7 @@ HEADER = 16  # the bytes of a ReplyHeader
 
 
 @dataclass
-class Ensemble:
+class LaggingWorld:
     """A world in which the server `deaf` gets no message from the others for now."""
 
     world: World
@@ -83,9 +83,9 @@ class Ensemble:
 
 
 @cache
-def started() -> Ensemble:
+def started() -> LaggingWorld:
     """n3 leads, A has a session at n2, and /x is 0."""
-    ensemble = Ensemble(World.of(whole_ensemble()))
+    ensemble = LaggingWorld(World.of(whole_ensemble()))
     ensemble.settle()
     ensemble.connect("n2", A)
     ensemble.say("n2", A, r.RequestHeader(1, OpCode.create), r.CreateRequest("/x", b"0", OPEN_ACL_UNSAFE, 0))
@@ -97,7 +97,7 @@ def server_of_b(behind: int) -> str:
 
 
 @cache
-def written(behind: int) -> Ensemble:
+def written(behind: int) -> LaggingWorld:
     """A has the answers to all its writes. B has had a session at its server from the beginning."""
     ensemble, connection = replace(started()), A
     ensemble.connect(server_of_b(behind), B)
@@ -111,7 +111,7 @@ def written(behind: int) -> Ensemble:
     return ensemble
 
 
-def _depose(ensemble: Ensemble) -> None:
+def _depose(ensemble: LaggingWorld) -> None:
     """n1 and n2 lose their connections to n3, which does not notice it, and elect n2."""
     ensemble.deaf = "n3"
     for follower in ("n1", "n2"):

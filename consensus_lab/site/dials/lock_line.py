@@ -80,14 +80,16 @@ def show(gone: int, herd: bool, readers: bool, paused: bool) -> Shown:
     world: Any = run[gone]
     board = by_number(tree_of(world))
     holders = Names(name for name in CLIENTS if world.processes[name].holds and not (paused and gone and name == "c1"))
-    said = [tr("The lock is held by {who}.", who=holders) if holders else tr("The lock is free.")]
+    sentences = [tr("The lock is held by {who}.", who=holders) if holders else tr("The lock is free.")]
     if gone:
-        said.append(tr("Events for the last deletion: {count}.", count=events_in(world) - events_in(run[gone - 1])))
+        sentences.append(
+            tr("Events for the last deletion: {count}.", count=events_in(world) - events_in(run[gone - 1]))
+        )
     if paused and world.processes["c1"].holds:
         board = board._replace(badges={**board.badges, "c1": Chip(tr("★ paused"), "red" if gone else "green")})
         if gone:
-            said.append(tr("The session of c1 has expired, but c1 still believes that it holds the lock."))
-    return Shown(board, " ".join(said))
+            sentences.append(tr("The session of c1 has expired, but c1 still believes that it holds the lock."))
+    return Shown(board, " ".join(sentences))
 
 
 def dial() -> Dial:

@@ -107,9 +107,9 @@ class Start:
 
     def watcher(self, event: WatchedEvent) -> None:
         """The program's default watcher."""
-        told = (tr("hears {state}", state=event.state.name),)
+        heard = (tr("hears {state}", state=event.state.name),)
         caller = threading.current_thread().name.partition("_")[0]
-        self.step(Watcher=told, waitingEvents=self.waiting(), **{caller: (tr("calls the watcher"),)})
+        self.step(Watcher=heard, waitingEvents=self.waiting(), **{caller: (tr("calls the watcher"),)})
 
 
 class StoppingCnxn(ClientCnxn):

@@ -57,7 +57,7 @@ def show(voters: str, asked: str) -> Shown:
 def sentence(world: World, p3: Any) -> str:
     """What p3 has heard, and whether its proposal is safe."""
     value, chosen = p3.proposal.value, [vote.value for vote in ledger.chosen(world)]
-    told = Names(me for me, vote in p3.promises.items() if vote and vote.value == value)
+    reporters = Names(me for me, vote in p3.promises.items() if vote and vote.value == value)
     if chosen and value not in chosen:
         return tr(
             "Blue is chosen, but p3 proposes {value}: P2b is violated. Two of five are no majority, so they can miss "
@@ -65,8 +65,10 @@ def sentence(world: World, p3: Any) -> str:
             value=value,
         )
     if chosen:
-        return tr("Blue is chosen. The two quorums meet in {both}, so p3 proposes {value}.", both=told, value=value)
-    if told:
+        return tr(
+            "Blue is chosen. The two quorums meet in {both}, so p3 proposes {value}.", both=reporters, value=value
+        )
+    if reporters:
         return tr(
             "Nothing is chosen. The highest vote that p3 hears of is for {value}, so it proposes that.", value=value
         )

@@ -51,10 +51,12 @@ def events(watch: str, change: str, away: bool) -> list[str]:
 def show(watch: str, change: str, away: bool) -> Shown:
     """Both tables at the end."""
     world, got = run(watch, change, away), events(watch, change, away)
-    told = tr("c1 gets {events}.", events=Names(got)) if got else tr("c1 gets no event.")
+    received = tr("c1 gets {events}.", events=Names(got)) if got else tr("c1 gets no event.")
     stays = world.processes["c1"].view.watches
     sentence = (
-        tr("{told} Its watch is still set.", told=told) if stays else tr("{told} Its watch is used up.", told=told)
+        tr("{told} Its watch is still set.", told=received)
+        if stays
+        else tr("{told} Its watch is used up.", told=received)
     )
     return Shown(watches_board(world)._replace(badges={}), sentence)
 

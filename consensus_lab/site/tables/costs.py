@@ -62,8 +62,8 @@ def elected(cast: Cast) -> Cost:
     """The cost of an election: from the start of the servers until no message is in flight and only timers are left."""
     start = World.of(cast)
     trace = play(start, Rounds(), until=lambda world: world.at_rest)
-    said = measure(trace)
-    return said._replace(messages=len(start.network.flight) + said.messages, delays=deepest(trace[-1].world))
+    cost = measure(trace)
+    return cost._replace(messages=len(start.network.flight) + cost.messages, delays=deepest(trace[-1].world))
 
 
 # -- as a table --------------------------------------------------------------------------------------------------------

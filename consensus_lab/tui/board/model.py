@@ -71,7 +71,7 @@ class BoardModel:
     def _begin(self, branch: Branch, steps: int) -> None:
         session = self.session
         telling = session.telling._replace(title=session.title or session.name)
-        self._rounds[branch] = Rounds(Deck(session.start, branch.steps[:steps], telling.up_to(branch.told)), steps)
+        self._rounds[branch] = Rounds(Deck(session.start, branch.steps[:steps], telling.up_to(branch.narrated)), steps)
 
     @property
     def at(self) -> int:
@@ -104,7 +104,7 @@ class BoardModel:
         """The round of the story at which this branch has left it."""
         branch = self.session.branch
         if branch not in self._left_at:
-            self._left_at[branch] = last_round_within(self.deck_of(self.session.branches[0]), branch.told or 0)
+            self._left_at[branch] = last_round_within(self.deck_of(self.session.branches[0]), branch.narrated or 0)
         return self._left_at[branch]
 
     @property
@@ -174,11 +174,11 @@ class BoardModel:
     def follow(self, direction: int) -> None:
         """Go to the next (1) or previous (-1) round with narration."""
         deck, at = self.deck, self.at
-        told = [round_after(deck, steps) for steps in deck.telling.captions if steps <= len(deck.steps)]
+        captioned = [round_after(deck, steps) for steps in deck.telling.captions if steps <= len(deck.steps)]
         if direction > 0:
-            self.go(min((each for each in told if each > at), default=deck.last))
+            self.go(min((each for each in captioned if each > at), default=deck.last))
         else:
-            self.go(max((each for each in told if each < at), default=0))
+            self.go(max((each for each in captioned if each < at), default=0))
 
     def go_on(self) -> None:
         """One round on, also past the end of the story. The story stays as it is: the rest is a branch."""

@@ -87,12 +87,12 @@ def _notices(model: BoardModel, width: int) -> Sheet:
         sheet.flow([(span(f" {votes.verdict} ", "green", bold=True, filled=True), None)], width)
     if session.cursor < (end := model.deck.cursor_of(model.at)):
         step = session.cursor
-        said = tr("You were at step {step}. The board shows its whole round, up to step {end}.", step=step, end=end)
-        sheet.say(said, width, "amber")
+        note = tr("You were at step {step}. The board shows its whole round, up to step {end}.", step=step, end=end)
+        sheet.say(note, width, "amber")
     if session.change is not None and model.in_the_story and model.at in (0, model.deck.round_of(session.change[0])):
         number, change = session.change
-        said = tr("≠ With the present code step {number} is different: {change}.", number=number, change=change)
-        sheet.say(said, width, "red")
+        note = tr("≠ With the present code step {number} is different: {change}.", number=number, change=change)
+        sheet.say(note, width, "red")
     if session.failed_here and model.at == model.deck.last:
         sheet.say(f"✗ {session.failure}", width, "red", bold=True)
     return sheet.say(_of_live(model) or session.notice, width, "amber")
@@ -104,7 +104,7 @@ def _of_live(model: BoardModel) -> str:
     if not isinstance(session, LiveSession):
         return ""
     if not model.in_the_story:
-        is_new = model.at <= model.deck.round_of((session.branch.told or 0) + 1)
+        is_new = model.at <= model.deck.round_of((session.branch.narrated or 0) + 1)
         return tr("Only this picture changes. The real servers go on: break those in zk ensemble.") if is_new else ""
     if session.goes_on() or session.notice not in ("", session.present) or model.at < model.deck.last:
         return ""

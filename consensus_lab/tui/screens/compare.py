@@ -53,7 +53,7 @@ class CompareScreen(Dialog[None]):
                     yield Static(classes="title")
                     yield LaneHeads("heads")
                     yield SpaceTimeView()
-                    yield Static(classes="told")
+                    yield Static(classes="last-step")
         yield Footer()
 
     def content(self) -> list[Any]:
@@ -70,7 +70,7 @@ class CompareScreen(Dialog[None]):
         for side, model in zip(self.query("#left, #right"), self.models, strict=True):
             model.session.goto(self.cursor)
             side.query_one(".title", Static).update(self._title(model.session))
-            side.query_one(".told", Static).update(self._last_step(model))
+            side.query_one(".last-step", Static).update(self._last_step(model))
             for pane in side.query(Pane):
                 pane.show(model, self.colours)
 

@@ -22,10 +22,10 @@ class CoverageDialog(Dialog[None]):
 
     def __init__(self, session: Session) -> None:
         super().__init__(tr("reached so far, on every branch"))
-        self.told = Lines(coverage_of(session).lines())
+        self.report = Lines(coverage_of(session).lines())
 
     def content(self) -> list[Any]:
-        return [VerticalScroll(Static(self.told), Static(Text(f"\n{LEGEND}")))]
+        return [VerticalScroll(Static(self.report), Static(Text(f"\n{LEGEND}")))]
 
 
 class Lines:

@@ -88,5 +88,5 @@ def _in_quorums(model: ViewModel) -> list[Wait]:
 
 
 def _needs(wait: Wait) -> str:
-    said = "{node} needs 1 more answer" if wait.missing == 1 else "{node} needs {count} more answers"
-    return tr(said, node=wait.node, count=wait.missing)
+    template = "{node} needs 1 more answer" if wait.missing == 1 else "{node} needs {count} more answers"
+    return tr(template, node=wait.node, count=wait.missing)

@@ -39,8 +39,8 @@ class Why(Pane):
         self.make_room_for(min(len(self.lines), self._most))
 
 
-def _lines(told: list[Text], width: int) -> list[Line]:
-    return [(Text(" ").append_text(line), None) for text in told for line in wrapped(text, width - 2, 2)]
+def _lines(texts: list[Text], width: int) -> list[Line]:
+    return [(Text(" ").append_text(line), None) for text in texts for line in wrapped(text, width - 2, 2)]
 
 
 def _notices(model: ViewModel, colours: Colours) -> list[Text]:
@@ -70,8 +70,8 @@ def _notices(model: ViewModel, colours: Colours) -> list[Text]:
 
 def _hidden(model: ViewModel, colours: Colours) -> list[Text]:
     hidden = sorted(model.hidden.nodes) + sorted(model.hidden.kinds)
-    told = tr("Hidden in the diagram: {hidden}. The key / shows them again.", hidden=tr(", ").join(hidden))
-    return [Text(told, colours["dim"])] if hidden else []
+    note = tr("Hidden in the diagram: {hidden}. The key / shows them again.", hidden=tr(", ").join(hidden))
+    return [Text(note, colours["dim"])] if hidden else []
 
 
 def _violations(session: Session, colours: Colours) -> list[Text]:
@@ -95,12 +95,12 @@ def _narration(session: Session, colours: Colours) -> list[Text]:
 
     A trace that was kept because an invariant is violated says so in its narration, too. That is not repeated.
     """
-    if session.branch.told is not None and session.cursor > session.branch.told:
+    if session.branch.narrated is not None and session.cursor > session.branch.narrated:
         return []  # the story is about another history
     at, sentences = session.last_narration
     violated = {str(violation) for violation in session.violations}
     colour = colours["narration" if at == session.cursor else "dim"]
-    return [Text(f"¶ {translated(told)}", colour) for told in sentences if told not in violated]
+    return [Text(f"¶ {translated(caption)}", colour) for caption in sentences if caption not in violated]
 
 
 def _last_step(session: Session, colours: Colours) -> list[Text]:
@@ -113,9 +113,9 @@ def _last_step(session: Session, colours: Colours) -> list[Text]:
                 (tr("→ steps, . follows the story, ? helps."), colours["dim"]),
             )
         ]
-    told, colon, effects = sentence(step, message_text).partition(tr(": it "))
+    event, colon, effects = sentence(step, message_text).partition(tr(": it "))
     rule = f"  {tr('(rule {rule})', rule=step.rule)}" if step.rule and step.rule != "no rule" else ""
     colour = colours["fault" if step.refusal else "strong"]
     return [
-        styled((f"{session.cursor}  {told}", colour), (f"{colon}{effects}", colours["text"]), (rule, colours["dim"]))
+        styled((f"{session.cursor}  {event}", colour), (f"{colon}{effects}", colours["text"]), (rule, colours["dim"]))
     ]

@@ -9,8 +9,8 @@
       this.positions = (await lab.fetchRounds(this.dataset.name, this.dataset.file)).rounds;
       // All sentences lie on top of each other, and one is visible. So the figure is as high as the longest needs.
       const sentences = [...new Set(this.positions.map((each) => each.sentence))];
-      this.said = new Map(sentences.map((sentence) => [sentence, lab.coloured("", sentence)]));
-      this.querySelector(".dial-sentences").replaceChildren(...this.said.values());
+      this.lines = new Map(sentences.map((sentence) => [sentence, lab.coloured("", sentence)]));
+      this.querySelector(".dial-sentences").replaceChildren(...this.lines.values());
       for (const input of this.querySelectorAll("input")) input.disabled = false;
       this.addEventListener("input", () => this.show());
       this.addEventListener("submit", (event) => event.preventDefault());
@@ -31,7 +31,7 @@
     show() {
       const { position } = this, board = this.querySelector(".dial-board");
       board.innerHTML = position[lab.sizeFor(this)];
-      for (const [sentence, line] of this.said) line.style.visibility = sentence === position.sentence ? "" : "hidden";
+      for (const [sentence, line] of this.lines) line.style.visibility = sentence === position.sentence ? "" : "hidden";
       for (const slider of this.querySelectorAll("[type=range]")) {
         const { words } = slider.list.options[slider.value].dataset;
         slider.setAttribute("aria-valuetext", words);

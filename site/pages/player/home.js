@@ -82,8 +82,8 @@
       const { deck, round } = this, over = round === deck.rounds.length - 1;
       this.board.show(onward);
       this.sentence.textContent = deck.rounds[round].sentence;
-      const told = this.note || (over ? deck.result : deck.meanwhile);
-      if (this.result.textContent !== told) this.result.textContent = told; // a screen reader says each change
+      const text = this.note || (over ? deck.result : deck.meanwhile);
+      if (this.result.textContent !== text) this.result.textContent = text; // a screen reader says each change
       this.again.hidden = !this.clicks.length;
       for (const button of this.buttons.querySelectorAll(".home-server"))
         button.textContent = deck.up[button.name] ? lab.tr("Crash {name}", button) : lab.tr("Restart {name}", button);

@@ -18,9 +18,9 @@
 
   async function read(text) {
     const packed = Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (letter) => letter.charCodeAt(0));
-    const told = JSON.parse(await new Response(await through(new DecompressionStream("deflate-raw"), packed)).text());
-    if (told.version !== 1) throw new Error(lab.tr("this link was made by a newer version of the site"));
-    return told;
+    const run = JSON.parse(await new Response(await through(new DecompressionStream("deflate-raw"), packed)).text());
+    if (run.version !== 1) throw new Error(lab.tr("this link was made by a newer version of the site"));
+    return run;
   }
 
   async function openLinked() {

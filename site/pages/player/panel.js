@@ -11,12 +11,12 @@
       this.branches = lab.element("div", "lab-row");
       this.branches.setAttribute("role", "group");
       this.branches.setAttribute("aria-label", lab.tr("Branches"));
-      this.told = lab.element("p", "lab-told");
-      this.told.setAttribute("role", "status");
+      this.status = lab.element("p", "lab-status");
+      this.status.setAttribute("role", "status");
       this.editor = new lab.Editor(laboratory, rules);
       this.schedules = new lab.Schedules(laboratory, kinds);
       const below = lab.element("div", "lab-panel"), beside = lab.element("div", "lab-panel lab-side");
-      below.append(this.told, laboratory.handles.row, this.branches);
+      below.append(this.status, laboratory.handles.row, this.branches);
       beside.append(this.editor.box, this.schedules.box);
       laboratory.player.after(below, beside);
       laboratory.figure.classList.add("lab-open", "story-answered"); // the title need hide no answer now
@@ -60,8 +60,8 @@
 
     say(text, line) {
       const hint = lab.tr("Click a node or a message to break it. At the end of a run, the next button lets it go on by itself.");
-      this.told.textContent = line ? `${lab.tr("Line {number} of your rule", { number: line })}: ${text}` : text || hint;
-      this.told.classList.toggle("lab-hint", !text);
+      this.status.textContent = line ? `${lab.tr("Line {number} of your rule", { number: line })}: ${text}` : text || hint;
+      this.status.classList.toggle("lab-hint", !text);
       if (line) this.editor.select(line);
     }
   }

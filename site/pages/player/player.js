@@ -50,9 +50,9 @@
 
     // All languages share the file of the steps. The page has the title and the narration in its own, in the same order.
     retold(data) {
-      const told = [...this.querySelectorAll(".story-text li")].map((item) => item.textContent);
-      const frames = data.frames.map((frame) => ({ ...frame, captions: told.splice(0, frame.captions.length) }));
-      return { ...data, title: this.figure.querySelector("h6").textContent, frames, closing: told };
+      const sentences = [...this.querySelectorAll(".story-text li")].map((item) => item.textContent);
+      const frames = data.frames.map((frame) => ({ ...frame, captions: sentences.splice(0, frame.captions.length) }));
+      return { ...data, title: this.figure.querySelector("h6").textContent, frames, closing: sentences };
     }
 
     // Shows another run in this figure, at one of its positions. A deck that begins at a later round continues the one in sight.
@@ -114,15 +114,15 @@
     }
 
     words() {
-      this.told = lab.element("div", "tp-words");
-      this.told.setAttribute("aria-live", "polite");
+      this.liveRegion = lab.element("div", "tp-words");
+      this.liveRegion.setAttribute("aria-live", "polite");
       this.caption = lab.element("div", "tp-caption");
-      this.said = lab.element("div", "tp-said");
-      this.said.append(this.caption, this.question.box);
-      this.room = lab.element("div", "tp-told");
-      this.room.append(this.said);
-      this.told.append(this.room, this.steps.fact);
-      return this.told;
+      this.text = lab.element("div", "tp-text");
+      this.text.append(this.caption, this.question.box);
+      this.room = lab.element("div", "tp-room");
+      this.room.append(this.text);
+      this.liveRegion.append(this.room, this.steps.fact);
+      return this.liveRegion;
     }
 
     wordsAt(place) { return (this.onBoard ? this.board : this.steps).words(place); }
@@ -143,7 +143,7 @@
       if (this.onBoard) all.push([this.coverWords()]);
       for (const old of this.room.querySelectorAll(".tp-unseen")) old.remove();
       this.room.append(...all.map(([words, asked]) => {
-        const unseen = lab.element("div", "tp-said tp-unseen");
+        const unseen = lab.element("div", "tp-text tp-unseen");
         unseen.setAttribute("aria-hidden", "true");
         unseen.append(...words, ...(asked ? [this.question.dummy(asked)] : []));
         return unseen;
@@ -197,8 +197,8 @@
     }
 
     tick() {
-      const said = this.onBoard || this.story.hasNews(this.position) ? this.caption.textContent.length : 0;
-      const wait = (STEP + PER_LETTER * said) / Number(this.speed.value);
+      const letters = this.onBoard || this.story.hasNews(this.position) ? this.caption.textContent.length : 0;
+      const wait = (STEP + PER_LETTER * letters) / Number(this.speed.value);
       this.timer = setTimeout(() => {
         this.move(this.place + 1);
         if (this.place < this.end && !this.question.open) this.tick(); else this.stop();
@@ -216,7 +216,7 @@
       const button = this.buttons.play;
       name(button, runs ? lab.tr("Pause") : lab.tr("Play"));
       button.querySelector("path").setAttribute("d", runs ? ICONS.pause : ICONS.play);
-      this.told.setAttribute("aria-live", runs ? "off" : "polite");
+      this.liveRegion.setAttribute("aria-live", runs ? "off" : "polite");
     }
 
     key(event) {

@@ -61,7 +61,7 @@
         const answer = await lab.python.ask({ ask: "shell", lines: [...lines, line], wall });
         if (lines !== this.lines) return; // the reader has started again
         this.place = lines.push(line);
-        for (const said of answer.said) this.print(answer.refused ? "shell-refused" : "", said);
+        for (const output of answer.said) this.print(answer.refused ? "shell-refused" : "", output);
         this.show(answer, line.split(/\s+/));
       } catch (error) {
         this.print("shell-refused", error.message);
