@@ -2,7 +2,7 @@
 
 import contextlib
 import struct
-from dataclasses import fields
+from dataclasses import fields, is_dataclass
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
@@ -23,7 +23,7 @@ from consensus_lab.zookeeper.wire.jute import (
 )
 from consensus_lab.zookeeper.wire.records import ACL, CreateRequest, GetDataRequest, Id, MultiTxn, SetWatches, Txn
 
-RECORDS = [getattr(records, name) for name in records.__all__]
+RECORDS = [each for each in vars(records).values() if is_dataclass(each)]
 
 PLAIN = {
     "boolean": st.booleans(),
