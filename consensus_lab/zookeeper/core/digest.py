@@ -6,9 +6,9 @@ Nodes below /zookeeper are not included, because they may differ between servers
 from __future__ import annotations
 
 import struct
-from typing import Protocol
 from zlib import crc32
 
+from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 
 VERSION = 2
@@ -16,23 +16,11 @@ NOT_IN_DIGEST = "/zookeeper/"
 _STAT = struct.Struct(">qqqqqiiiq")
 
 
-class Digestible(Protocol):
-    """The fields of a node that its digest covers. Its children and its ACL are not included."""
+def node_digest(path: str, node: DataNode) -> int:
+    """The CRC32 of a node's path, data and persisted Stat. The root's path is "".
 
-    data: bytes | None
-    czxid: int
-    mzxid: int
-    pzxid: int
-    ctime: int
-    mtime: int
-    version: int
-    cversion: int
-    aversion: int
-    ephemeral_owner: int
-
-
-def node_digest(path: str, node: Digestible) -> int:
-    """The CRC32 of a node's path, data and persisted Stat. The root's path is ""."""
+    The node's children and its ACL are not included.
+    """
     if path.startswith(NOT_IN_DIGEST):
         return 0
     return crc32(digested_stat(node), crc32(node.data or b"", crc32(path.encode()) if path != "/" else 0))
@@ -45,14 +33,14 @@ def name_digest(path: str) -> int | None:
     return crc32(path.encode()) if path != "/" else 0
 
 
-def digest_behind(name: int | None, node: Digestible) -> int:
+def digest_behind(name: int | None, node: DataNode) -> int:
     """The digest of a node, given the CRC32 of its path."""
     if name is None:
         return 0
     return crc32(digested_stat(node), crc32(node.data, name) if node.data else name)
 
 
-def digested_stat(node: Digestible) -> bytes:
+def digested_stat(node: DataNode) -> bytes:
     """The Stat as the digest's input, after path and data."""
     return _STAT.pack(
         node.czxid,

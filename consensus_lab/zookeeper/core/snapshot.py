@@ -13,17 +13,18 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 from zlib import adler32
 
-from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError, OutputArchive, encode, utf8
+from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.wire.jute import NULL, InputArchive, JuteError, OutputArchive, encode, utf8
+from consensus_lab.zookeeper.wire.numbers import int64
 from consensus_lab.zookeeper.wire.records.data import ACL, StatPersisted
 from consensus_lab.zookeeper.wire.records.persistence import FileHeader
 
 MAGIC = int.from_bytes(b"ZKSN", "big")
 VERSION = 2
 HEADER = encode(FileHeader(MAGIC, VERSION, -1))
-DIGEST_VERSION = 2
 END_OF_NODES = b"\0\0\0\1/"
 LAST_BYTES = END_OF_NODES
 """The end of every complete snapshot. Apache uses it to detect one that was cut off."""
@@ -31,7 +32,6 @@ LAST_BYTES = END_OF_NODES
 INT = struct.Struct(">i")
 LONG = struct.Struct(">q")
 NODE = struct.Struct(">qqqqqiiiqq")  # the ACL's number and StatPersisted
-NO_DATA = INT.pack(-1)
 SEALED_ZXID = LONG.size * 2 + len(END_OF_NODES)
 BATCH = 64 * 1024  # bytes of nodes that are checksummed and written together
 
@@ -42,20 +42,6 @@ class SnapshotError(Exception):
     def __init__(self, offset: int, sentence: str) -> None:
         super().__init__(sentence)
         self.offset = offset
-
-
-class Persisted(Protocol):
-    """Anything with the fields of a StatPersisted, such as a node of the tree."""
-
-    czxid: int
-    mzxid: int
-    ctime: int
-    mtime: int
-    version: int
-    cversion: int
-    aversion: int
-    ephemeral_owner: int
-    pzxid: int
 
 
 class Node(NamedTuple):
@@ -107,10 +93,10 @@ def opening(sessions: Mapping[int, int], lists: Mapping[int, tuple[ACL, ...]]) -
     return archive.getvalue()
 
 
-def encoded(path: str, data: bytes | None, acl: int, stat: Persisted) -> bytes:
+def encoded(path: str, data: bytes | None, acl: int, stat: StatPersisted | DataNode) -> bytes:
     """One node."""
     name = utf8(path)
-    content = NO_DATA if data is None else INT.pack(len(data)) + data
+    content = NULL if data is None else INT.pack(len(data)) + data
     numbers = NODE.pack(
         acl,
         stat.czxid,
@@ -129,12 +115,12 @@ def encoded(path: str, data: bytes | None, acl: int, stat: Persisted) -> bytes:
 def chunks(
     sessions: Mapping[int, int],
     lists: Mapping[int, tuple[ACL, ...]],
-    nodes: Iterable[tuple[str, bytes | None, int, Persisted]],
+    nodes: Iterable[tuple[str, bytes | None, int, StatPersisted | DataNode]],
     closing: Callable[[], Closing] = lambda: (None, None),
 ) -> Iterator[bytes]:
     """Encode a snapshot in pieces. Between two pieces the tree, and so `nodes`, may change.
 
-    `nodes` has the fields of `Node`, but its stat may be any object with the right fields; it is read at once.
+    `nodes` has the fields of `Node`, but its stat may be the node of a tree; it is read at once.
     `closing` is called after the last node, for the final state of the tree.
     """
     summed = Sealing()
@@ -150,7 +136,7 @@ def chunks(
     yield summed.seal()
     digest, last_zxid = closing()
     if digest is not None:
-        yield summed.add(LONG.pack(digest.zxid) + INT.pack(digest.version) + LONG.pack(signed(digest.value)))
+        yield summed.add(LONG.pack(digest.zxid) + INT.pack(digest.version) + LONG.pack(int64(digest.value)))
         yield summed.seal()
     if last_zxid is not None:
         yield summed.add(LONG.pack(last_zxid))
@@ -172,46 +158,16 @@ class Sealing:
         return self.add(LONG.pack(self._sum) + END_OF_NODES)
 
 
-def signed(value: int) -> int:
-    """Convert a number of 64 bits to Java's long."""
-    return value - (1 << 64) if value >= 1 << 63 else value
-
-
 # -- bytes to values ---------------------------------------------------------------------------------------------------
 
 
-class SnapshotReader:
-    """Reads a snapshot in order: the sessions and ACLs at once, then all `nodes`, then `finish`.
-
-    The data is valid only after `finish` has checked every checksum. Each step raises SnapshotError.
-    """
-
-    def __init__(self, data: bytes | memoryview) -> None:
-        self._archive = InputArchive(data)
-        try:
-            self.sessions, self.lists = read_opening(self._archive)
-        except JuteError as error:
-            raise SnapshotError(self._archive.at, str(error)) from error
-
-    @property
-    def at(self) -> int:
-        """The number of bytes read so far."""
-        return self._archive.at
-
-    def nodes(self) -> Iterator[Node]:
-        """Yield every node, parents first."""
-        return read_nodes(self._archive)
-
-    def finish(self) -> Closing:
-        """Return the digest and the last zxid, if they are there."""
-        return read_closing(self._archive)
-
-
 def read_snapshot(data: bytes | memoryview) -> Snapshot:
-    """Decode a whole snapshot. Raises SnapshotError unless all its checksums are right."""
-    reader = SnapshotReader(data)
-    nodes = list(reader.nodes())
-    return Snapshot(reader.sessions, reader.lists, nodes, *reader.finish())
+    """Decode a whole snapshot. Raises SnapshotError unless all its checksums are right.
+
+    The three parts can also be read one by one, in this order. They are valid only after the last has been checked.
+    """
+    archive = InputArchive(data)
+    return Snapshot(*read_opening(archive), list(read_nodes(archive)), *read_closing(archive))
 
 
 def read_header(archive: InputArchive) -> None:
@@ -225,10 +181,13 @@ def read_header(archive: InputArchive) -> None:
 
 
 def read_opening(archive: InputArchive) -> tuple[dict[int, int], dict[int, tuple[ACL, ...]]]:
-    """Decode the header, the sessions and the ACLs."""
+    """Decode the header, the sessions and the ACLs. Raises SnapshotError."""
     read_header(archive)
-    sessions = {archive.read_long(): archive.read_int() for _ in range(archive.read_int())}
-    lists = {archive.read_long(): read_list(archive) for _ in range(archive.read_int())}
+    try:
+        sessions = {archive.read_long(): archive.read_int() for _ in range(archive.read_int())}
+        lists = {archive.read_long(): read_list(archive) for _ in range(archive.read_int())}
+    except JuteError as error:
+        raise SnapshotError(archive.at, str(error)) from error
     return sessions, lists
 
 
@@ -237,7 +196,7 @@ def read_list(archive: InputArchive) -> tuple[ACL, ...]:
 
 
 def read_nodes(archive: InputArchive) -> Iterator[Node]:
-    """Decode nodes up to the path ``/``, which marks their end."""
+    """Decode nodes up to the path ``/``, which marks their end. Raises SnapshotError."""
     data, at, size = memoryview(archive.data), archive.at, len(archive.data)
     try:
         while True:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.snapshot import chunks, read_snapshot
+from consensus_lab.zookeeper.core.snapshot import chunks
+from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.simulation.messages import Saved
 
 
@@ -18,12 +18,4 @@ def saved(database: Database) -> Saved:
 
 def restored(record: Saved) -> Database:
     """The tree and the sessions of a snapshot."""
-    snapshot, tree = read_snapshot(record.data), DataTree(digests=False)
-    tree.clear()
-    for number, acl in snapshot.lists.items():
-        tree.acls.restore(number, acl)
-    for path, data, number, stat in snapshot.nodes:
-        tree.restore(path, DataNode.restored(data, number, stat))
-    tree.restored()
-    tree.last_processed_zxid = record.zxid
-    return Database(tree, snapshot.sessions)
+    return load([record.data], record.zxid, DataTree(digests=False))

@@ -10,13 +10,13 @@ from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core import snapshot, txn_log_format
 from consensus_lab.zookeeper.core.ephemeral_type import EphemeralType, type_of
-from consensus_lab.zookeeper.core.snapshot import SnapshotError, SnapshotReader
+from consensus_lab.zookeeper.core.snapshot import SnapshotError
 from consensus_lab.zookeeper.core.txn_log_format import LogError
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.serve.explained.sentences import Piece, hexadecimal, moment, quoted, rights, transaction
 from consensus_lab.zookeeper.serve.explained.streams import Asked, explain_stream, is_stream
 from consensus_lab.zookeeper.serve.storage.snapshot_file import contents
-from consensus_lab.zookeeper.wire.jute import JuteError
+from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError
 
 HEX = re.compile(rb"\s*(?:[0-9A-Fa-f]{2}\s*)+")
 
@@ -67,14 +67,15 @@ def _log(data: bytes) -> Iterator[Piece]:
 
 def _snapshot(data: bytes) -> Iterator[Piece]:
     """Explain a snapshot. The reader shows no bytes for its parts, only the offset after each one."""
-    reader = SnapshotReader(data)
+    archive = InputArchive(data)
+    sessions, lists = snapshot.read_opening(archive)
     yield Piece(0, data[: len(snapshot.HEADER)], tr("a snapshot, format 2"))
-    for id, timeout in reader.sessions.items():
+    for id, timeout in sessions.items():
         text = tr("session {id}, with a timeout of {timeout} ms", id=hexadecimal(id), timeout=timeout)
-        yield Piece(reader.at, b"", text)
-    at = reader.at
-    for node in reader.nodes():
-        who = rights(reader.lists.get(node.acl)) if node.acl != -1 else ""
+        yield Piece(archive.at, b"", text)
+    at = archive.at
+    for node in snapshot.read_nodes(archive):
+        who = rights(lists.get(node.acl)) if node.acl != -1 else ""
         owner = type_of(node.stat.ephemeral_owner, extended=True)
         session = hexadecimal(node.stat.ephemeral_owner)
         text = tr(
@@ -88,9 +89,9 @@ def _snapshot(data: bytes) -> Iterator[Piece]:
             time=moment(node.stat.mtime),
             zxid=hexadecimal(node.stat.mzxid),
         )
-        yield Piece(at, data[at : reader.at], text)
-        at = reader.at
-    digest, last = reader.finish()
+        yield Piece(at, data[at : archive.at], text)
+        at = archive.at
+    digest, last = snapshot.read_closing(archive)
     if digest is not None:
         yield Piece(
             at,
