@@ -6,26 +6,25 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Sequence
+from dataclasses import astuple
 
 from consensus_lab.zookeeper.client.packet import Packet, Read
 from consensus_lab.zookeeper.client.security import Entry
 from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.client.watch_manager import Watching, WatchKind
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.wire.jute import Record, decode, encode, utf8
+from consensus_lab.zookeeper.wire.jute import NULL, Record, decode, encode, utf8
 from consensus_lab.zookeeper.wire.layouts import Layouts
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode, WatcherType
 from consensus_lab.zookeeper.wire.records import (
     ACL,
     AddWatchRequest,
-    CheckWatchesRequest,
     CreateRequest,
     CreateTTLRequest,
     GetACLRequest,
     GetACLResponse,
     GetAllChildrenNumberRequest,
     GetAllChildrenNumberResponse,
-    GetChildren2Request,
     GetEphemeralsRequest,
     GetEphemeralsResponse,
     ReconfigRequest,
@@ -37,8 +36,6 @@ from consensus_lab.zookeeper.wire.records import (
 
 INT = struct.Struct(">i")
 STAT = struct.Struct(">qqqqiiiqiiq")
-NULL = INT.pack(-1)
-"""Stands for the length of data that is null."""
 PATH_AND_WATCH = Layouts(">i{}s?")
 PATH_AND_VERSION = Layouts(">i{}si")
 OPEN_ACL = encode(CreateRequest("", b"", OPEN_ACL_UNSAFE, 0))[8:-4]
@@ -79,11 +76,6 @@ def read_path_and_stat(data: bytes, at: int, end: int) -> tuple[str, ZnodeStat]:
 def read_field(kind: type[Record], name: str) -> Read:
     """Read any other answer by the general codec, and return this field of it."""
     return lambda data, at, end: getattr(decode(kind, data, at), name)
-
-
-def stat_of(stat: Record) -> ZnodeStat:
-    """A record of the wire as clients know it."""
-    return ZnodeStat._make(STAT.unpack(encode(stat)))
 
 
 def read_children(data: bytes, at: int, end: int) -> list[str]:
@@ -158,8 +150,7 @@ def get_children(path: str, watcher: Watching | None) -> Packet:
 
 def get_children2(path: str, watcher: Watching | None) -> Packet:
     """The children, and the node's own stat."""
-    body = encode(GetChildren2Request(path, watcher is not None))
-    return Packet(OpCode.get_children2, body, _read_children2, path, watcher, WatchKind.CHILD)
+    return Packet(OpCode.get_children2, _asked(path, watcher), _read_children2, path, watcher, WatchKind.CHILD)
 
 
 def _read_children2(data: bytes, at: int, end: int) -> tuple[list[str], ZnodeStat]:
@@ -178,7 +169,7 @@ def get_acl(path: str) -> Packet:
 
 def _read_acl(data: bytes, at: int, end: int) -> tuple[list[ACL], ZnodeStat]:
     found = decode(GetACLResponse, data, at)
-    return [Entry(each.perms, each.id) for each in found.acl or ()], stat_of(found.stat)
+    return [Entry(each.perms, each.id) for each in found.acl or ()], ZnodeStat(*astuple(found.stat))
 
 
 def set_acl(path: str, acl: tuple[ACL, ...], version: int) -> Packet:
@@ -193,10 +184,6 @@ def add_watch(path: str, mode: AddWatchMode, watcher: Watching) -> Packet:
     """Watch always, a node or all below it."""
     kind = WatchKind.PERSISTENT_RECURSIVE if mode is AddWatchMode.PERSISTENT_RECURSIVE else WatchKind.PERSISTENT
     return Packet(OpCode.add_watch, encode(AddWatchRequest(path, mode)), path=path, watcher=watcher, kind=kind)
-
-
-def check_watches(path: str, type: WatcherType) -> Packet:
-    return Packet(OpCode.check_watches, encode(CheckWatchesRequest(path, type)), path=path)
 
 
 def remove_watches(path: str, type: WatcherType) -> Packet:

@@ -5,17 +5,15 @@
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from consensus_lab.zookeeper.client.errors import error_for
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager, Watching, WatchKind
 from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import HEAD
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-
-HEAD = struct.Struct(">iii")
-"""The beginning of every request: the length of the rest, xid, type."""
 
 Read = Callable[[bytes, int, int], Any]
 """Reads the record of a reply: the bytes, and where in them it begins and ends."""
@@ -34,32 +32,21 @@ def nothing(data: bytes, at: int, end: int) -> None:
     """Reads the reply of a call that is answered by yes or no only."""
 
 
+@dataclass(slots=True, eq=False)
 class Packet:
     """A request of the client, with the future of its answer.
 
     `watcher` is registered for `path` when the server has answered without an error. `kind` says for which changes.
     """
 
-    __slots__ = ("body", "kind", "path", "read", "reply", "type", "watcher", "xid")
-
-    reply: Reply
-
-    def __init__(
-        self,
-        type: OpCode,
-        body: bytes = b"",
-        read: Read = nothing,
-        path: str = "",
-        watcher: Watching | None = None,
-        kind: WatchKind = WatchKind.DATA,
-    ) -> None:
-        self.type = type
-        self.body = body
-        self.read = read
-        self.path = path
-        self.watcher = watcher
-        self.kind = kind
-        self.xid = 0
+    type: OpCode
+    body: bytes = b""
+    read: Read = nothing
+    path: str = ""
+    watcher: Watching | None = None
+    kind: WatchKind = WatchKind.DATA
+    xid: int = field(default=0, init=False)
+    reply: Reply = field(init=False)
 
     def frame(self, xid: int) -> bytes:
         """Its bytes on the wire, under this number."""

@@ -13,12 +13,11 @@ from enum import Enum
 
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, AuthInfo, ClientCnxn, ClientSession, WrongReply
 from consensus_lab.zookeeper.client.errors import MarshallingError
-from consensus_lab.zookeeper.client.packet import HEAD, Packet
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState, WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH, Gathering, framed
+from consensus_lab.zookeeper.wire.framing import LENGTH, Gathering, framed, framed_request
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
@@ -39,7 +38,7 @@ REPLY = struct.Struct(">iiqi")
 LONGEST_ANSWER = 1 << 28
 """Bytes. A longer one is no answer of ZooKeeper, but some other program's."""
 
-PING = HEAD.pack(8, PING_XID, OpCode.ping)
+PING = framed_request(PING_XID, OpCode.ping)
 LONGEST_SILENCE = 10.0
 """Seconds: a client pings at least so often, however long its session may be silent."""
 
@@ -126,7 +125,7 @@ class SendThread:
                 type, record = OpCode.set_watches2, encode(SetWatches2(seen, *once, *always))
             else:
                 type, record = OpCode.set_watches, encode(SetWatches(seen, *once))
-            frames.append(HEAD.pack(8 + len(record), SET_WATCHES_XID, type) + record)
+            frames.append(framed_request(SET_WATCHES_XID, type, record))
         self.unanswered_watches = len(frames)
         return frames
 
@@ -150,8 +149,7 @@ class SendThread:
 
     @staticmethod
     def _auth(info: AuthInfo) -> bytes:
-        packet = encode(AuthPacket(0, info.scheme, info.credential))
-        return HEAD.pack(8 + len(packet), AUTH_XID, OpCode.auth) + packet
+        return framed_request(AUTH_XID, OpCode.auth, encode(AuthPacket(0, info.scheme, info.credential)))
 
     def _hear_auth(self, error: int) -> None:
         """The answers come in the order of the requests. Those of an earlier connection are repeated, too."""
@@ -165,7 +163,7 @@ class SendThread:
     def _send_token(self, token: bytes) -> None:
         """Send the next step of the SASL exchange. All requests wait until its end."""
         self.xid = self.xid % MAX_INT + 1
-        self._first = [Packet(OpCode.sasl, encode(GetSASLRequest(token))).frame(self.xid)]
+        self._first = [framed_request(self.xid, OpCode.sasl, encode(GetSASLRequest(token)))]
         self.cnxn.host.wake()
 
     def _hear_token(self, exchange: DigestMd5Client, error: int, data: bytes, at: int) -> None:

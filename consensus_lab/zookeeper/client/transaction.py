@@ -17,11 +17,11 @@ from consensus_lab.zookeeper.client import arguments, operations
 from consensus_lab.zookeeper.client.arguments import AnyACL, AsyncOnly
 from consensus_lab.zookeeper.client.errors import error_for
 from consensus_lab.zookeeper.client.packet import Packet
+from consensus_lab.zookeeper.wire.framing import MULTI_END
 from consensus_lab.zookeeper.wire.jute import InputArchive, encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ACL, CheckVersionRequest, ErrorResponse, MultiHeader
 
-END = encode(MultiHeader(-1, True, -1))
 STAT_SIZE = operations.STAT.size
 
 
@@ -79,7 +79,8 @@ class Transaction(AsyncOnly):
         """Carry out all writes or none. Returns the result or the error of each write."""
         parts = [encode(MultiHeader(operation.type, False, -1)) + operation.body for operation in self.operations]
         self.committed, self._sent = True, len(parts)
-        return self._submit(Packet(OpCode.multi, b"".join([*parts, END]), partial(self._read, [*self.operations])))
+        body = b"".join([*parts, MULTI_END])
+        return self._submit(Packet(OpCode.multi, body, partial(self._read, [*self.operations])))
 
     async def __aenter__(self) -> Transaction:
         self.committed = False

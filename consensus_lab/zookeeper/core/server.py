@@ -20,7 +20,6 @@ NIOServerCnxn.java.)
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
@@ -42,13 +41,10 @@ from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
 from consensus_lab.zookeeper.core.sessions import Session, SessionTracker
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.framing import HEAD, LENGTH
 from consensus_lab.zookeeper.wire.jute import JuteError
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import DeleteContainerRequest
-
-HEAD = struct.Struct(">iii")
-"""The beginning of a request's frame: length, xid, type."""
 
 MOST_ANSWERED = 1 << 20
 """With this number of unsent bytes, a client's further requests wait until its answers are sent."""

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log.messages import Deliver
 from consensus_lab.zookeeper.core.acl import Ids
-from consensus_lab.zookeeper.core.server import HEAD
+from consensus_lab.zookeeper.wire.framing import HEAD
 from consensus_lab.zookeeper.wire.records import Id
 
 MARK = b"zk1"

@@ -21,12 +21,12 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.session_opening import Admit
 from consensus_lab.zookeeper.core.sessions import Session, SessionTracker
 from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.wire.framing import HEAD
 from consensus_lab.zookeeper.wire.jute import JuteError
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateSessionTxn, Id
 
 _timeout = struct.Struct(">i")
-_frame = struct.Struct(">iii")  # length, xid, type
 
 OPERATIONS = frozenset({
     OpCode.create, OpCode.create2, OpCode.create_container, OpCode.create_ttl, OpCode.delete, OpCode.delete_container,
@@ -105,7 +105,7 @@ class LeadingServer(Server):
             client = self._remote[first.session] = self.connect("", self.now)
             client.session = self.sessions.sessions[first.session]
             client.closing = True  # replies written here are discarded: the client's own server answers it
-        frames = [_frame.pack(len(asked.request) + 8, asked.cxid, asked.type) + asked.request for asked in writes]
+        frames = [HEAD.pack(len(asked.request) + 8, asked.cxid, asked.type) + asked.request for asked in writes]
         before = client.written
         self._fast_paths[first.type](client, b"".join(frames), 0)
         return client.written - before

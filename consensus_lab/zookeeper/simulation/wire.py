@@ -9,16 +9,15 @@ from collections.abc import Callable, Iterator
 from dataclasses import fields
 from typing import Any
 
-from consensus_lab.zookeeper.client.packet import HEAD
 from consensus_lab.zookeeper.client.send_thread import REPLY
 from consensus_lab.zookeeper.client.states import EVENT_TYPES
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
 from consensus_lab.zookeeper.core.acl_text import acl_text, read_acl
-from consensus_lab.zookeeper.core.requests import Op, decode_request
+from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, Op, decode_request
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.framing import MULTI_END, Frames, framed_request
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
 from consensus_lab.zookeeper.wire.opcodes import (
     AUTH_XID,
@@ -33,26 +32,17 @@ from consensus_lab.zookeeper.wire.opcodes import (
 from consensus_lab.zookeeper.wire.records import (
     AddWatchRequest,
     AuthPacket,
-    CheckVersionRequest,
     Create2Response,
     CreateRequest,
     CreateResponse,
-    DeleteRequest,
     ErrorResponse,
-    ExistsRequest,
     ExistsResponse,
-    GetACLRequest,
     GetACLResponse,
-    GetChildrenRequest,
     GetChildrenResponse,
-    GetDataRequest,
     GetDataResponse,
     MultiHeader,
     SetACLRequest,
-    SetDataRequest,
     SetWatches,
-    SetWatches2,
-    SyncRequest,
     WatcherEvent,
 )
 from consensus_lab.zookeeper.wire.records import Stat as StatRecord
@@ -63,17 +53,17 @@ Numbers = Callable[[int], int]
 XIDS = {OpCode.ping: PING_XID, OpCode.auth: AUTH_XID, OpCode.set_watches: SET_WATCHES_XID}
 XIDS[OpCode.set_watches2] = SET_WATCHES_XID
 
-ALIKE: dict[type, tuple[OpCode, type]] = {
-    m.GetData: (OpCode.get_data, GetDataRequest),
-    m.Exists: (OpCode.exists, ExistsRequest),
-    m.GetChildren: (OpCode.get_children, GetChildrenRequest),
-    m.SetData: (OpCode.set_data, SetDataRequest),
-    m.Delete: (OpCode.delete, DeleteRequest),
-    m.Sync: (OpCode.sync, SyncRequest),
-    m.CheckVersion: (OpCode.check, CheckVersionRequest),
-    m.GetAcl: (OpCode.get_acl, GetACLRequest),
-    m.AddWatch: (OpCode.add_watch, AddWatchRequest),
-    m.SetWatches: (OpCode.set_watches2, SetWatches2),
+ALIKE: dict[type, OpCode] = {
+    m.GetData: OpCode.get_data,
+    m.Exists: OpCode.exists,
+    m.GetChildren: OpCode.get_children,
+    m.SetData: OpCode.set_data,
+    m.Delete: OpCode.delete,
+    m.Sync: OpCode.sync,
+    m.CheckVersion: OpCode.check,
+    m.GetAcl: OpCode.get_acl,
+    m.AddWatch: OpCode.add_watch,
+    m.SetWatches: OpCode.set_watches2,
 }
 """The messages whose fields are the same as those of their records, in order."""
 
@@ -89,12 +79,9 @@ class NotSimulated(Exception):
 
 def requests_in(frames: bytes) -> Iterator[Any]:
     """The messages for the frames that a client has written."""
-    at = 0
-    while at < len(frames):
-        length, _, type = HEAD.unpack_from(frames, at)
-        record = decode_request(type, frames[at + HEAD.size : at + 4 + length]) if length > 8 else None
-        yield request_word(type, record)
-        at += 4 + length
+    for frame in frames_in(frames):
+        type = int.from_bytes(frame[4:8], "big", signed=True)
+        yield request_word(type, decode_request(type, frame, 8) if len(frame) > 8 else None)
 
 
 def request_word(type: int, record: Any) -> Any:
@@ -116,8 +103,8 @@ def request_word(type: int, record: Any) -> Any:
             return m.AddWatch(path or "", AddWatchMode(mode))
         case SetWatches():
             return m.SetWatches(*_values(record))
-    for word, (_, kind) in ALIKE.items():
-        if isinstance(record, kind):
+    for word, operation in ALIKE.items():
+        if isinstance(record, REQUEST_RECORDS[operation]):
             return word(*(b"" if value is None else value for value in _values(record)))  # null data is empty here
     raise NotSimulated(f"the simulator has no word for {OpCode(type).name}")
 
@@ -138,8 +125,8 @@ def request_record(word: Any) -> tuple[OpCode, Any]:
             return OpCode.set_acl, SetACLRequest(path, _rights(acl), version)
         case m.Auth(scheme, credential):
             return OpCode.auth, AuthPacket(0, scheme, credential.encode())
-    type, kind = ALIKE[word.__class__]
-    return type, kind(*_values(word))
+    type = ALIKE[word.__class__]
+    return type, REQUEST_RECORDS[type](*_values(word))
 
 
 def _values(value: Any) -> tuple[Any, ...]:
@@ -157,22 +144,18 @@ def frame_of_request(word: Any) -> tuple[OpCode, bytes]:
         body = b""
     elif isinstance(record, tuple):
         parts = [encode(MultiHeader(op.type, False, -1)) + encode(op.record) for op in record]
-        body = b"".join([*parts, encode(MultiHeader(-1, True, -1))])
+        body = b"".join([*parts, MULTI_END])
     else:
         body = encode(record)
-    return type, HEAD.pack(8 + len(body), XIDS.get(type, 1), type) + body
+    return type, framed_request(XIDS.get(type, 1), type, body)
 
 
 # -- answers --------------------------------------------------------------------------------------------------------
 
 
 def frames_in(data: bytes) -> Iterator[bytes]:
-    """The frames that the server has written, without their lengths."""
-    at = 0
-    while at < len(data):
-        end = at + LENGTH.size + LENGTH.unpack_from(data, at)[0]
-        yield data[at + LENGTH.size : end]
-        at = end
+    """The frames that one side has written, without their lengths."""
+    return Frames(len(data)).feed(data)
 
 
 def event_word(frame: bytes, zxid: int) -> Event:
@@ -249,7 +232,7 @@ def _answer_body(type: OpCode, value: Any) -> bytes:
         case OpCode.get_acl:
             return encode(GetACLResponse(read_acl(value[0]), _stat_record(value[1])))
         case OpCode.multi:
-            return b"".join([*map(_result, value), encode(MultiHeader(-1, True, -1))])
+            return b"".join([*map(_result, value), MULTI_END])
     return b""
 
 

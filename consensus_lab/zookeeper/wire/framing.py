@@ -1,6 +1,7 @@
 """Frames, used in both directions: a length of four bytes, and then that many bytes.
 
-This module does not depend on the contents. (Apache: NIOServerCnxn.java, ClientCnxnSocketNIO.java.)
+Of the contents, this module knows only the marks that both sides write.
+(Apache: NIOServerCnxn.java, ClientCnxnSocketNIO.java.)
 """
 
 from __future__ import annotations
@@ -8,9 +9,14 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 
-from consensus_lab.zookeeper.wire.jute import MAX_BUFFER
+from consensus_lab.zookeeper.wire.jute import MAX_BUFFER, encode
+from consensus_lab.zookeeper.wire.records import MultiHeader
 
 LENGTH = struct.Struct(">i")
+HEAD = struct.Struct(">iii")
+"""The beginning of every request: the length of the rest, xid, type."""
+MULTI_END = encode(MultiHeader(-1, True, -1))
+"""Follows the last part of a multi, in its request and in its reply."""
 
 
 class FrameError(Exception):
@@ -20,6 +26,11 @@ class FrameError(Exception):
 def framed(payload: bytes) -> bytes:
     """Put a payload into a frame."""
     return LENGTH.pack(len(payload)) + payload
+
+
+def framed_request(xid: int, type: int, body: bytes = b"") -> bytes:
+    """Put the record of a request into a frame, behind its header."""
+    return HEAD.pack(8 + len(body), xid, type) + body
 
 
 class Gathering:

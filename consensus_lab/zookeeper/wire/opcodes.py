@@ -108,6 +108,3 @@ NOTIFICATION_XID = -1
 PING_XID = -2
 AUTH_XID = -4
 SET_WATCHES_XID = -8
-
-CONFIG_NODE = "/zookeeper/config"
-"""The node with the members of the ensemble."""

@@ -17,13 +17,12 @@ from consensus_lab.zookeeper.core.database import Applied, Database
 from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.core.sessions import NO_PASSWORD, SessionTracker, password
 from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import MULTI_END, framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse, ErrorResponse, MultiHeader
 
 NOT_JUST_ANSWERED = frozenset({OpCode.create_session, OpCode.close_session, OpCode.multi})
-
-MULTI_END = encode(MultiHeader(-1, True, -1))
 
 
 class FinalRequestProcessor:
@@ -175,7 +174,7 @@ class FinalRequestProcessor:
         encoded = encode(response)
         if connection.old_client:
             encoded = encoded[:-1]
-        connection.say(len(encoded).to_bytes(4, "big") + encoded)
+        connection.say(framed(encoded))
         if session is None:
             connection.close()
 

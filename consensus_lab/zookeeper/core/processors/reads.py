@@ -14,11 +14,11 @@ from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.processors.final import MULTI_END
 from consensus_lab.zookeeper.core.requests import Op, decode_request
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
+from consensus_lab.zookeeper.wire.framing import MULTI_END
 from consensus_lab.zookeeper.wire.jute import JuteError, encode
 from consensus_lab.zookeeper.wire.opcodes import PING_XID, AddWatchMode, EventType, OpCode, Perms, WatcherType
 from consensus_lab.zookeeper.wire.paths import ROOT

@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.wire import XIDS, frame_of_answer, frame_of_event, request_record
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.framing import LENGTH, MULTI_END
 from consensus_lab.zookeeper.wire.jute import SCHEMAS, InputArchive, OutputArchive, encode
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 
@@ -55,7 +55,7 @@ def _request(name: Address, word: Any, xid: int) -> Bytes:
     fields = [*_fields(r.RequestHeader(XIDS.get(type, xid), type), "violet")]
     if isinstance(record, tuple):
         fields += [Field(operation(op.type), _part(op.type) + encode(op.record), "", "teal") for op in record]
-        fields.append(Field(tr("the end"), encode(r.MultiHeader(-1, True, -1)), "", "teal"))
+        fields.append(Field(tr("the end"), MULTI_END, "", "teal"))
     elif record is not None:
         fields += _fields(record)
     return _framed(tr("From {node} to the server: {operation}", node=name, operation=operation(type)), fields)
