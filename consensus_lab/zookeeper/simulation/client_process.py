@@ -31,7 +31,7 @@ from consensus_lab.zookeeper.simulation.messages import (
     Written,
 )
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
-from consensus_lab.zookeeper.simulation.server_process import REQUESTS
+from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
 BEAT = 3.0
 """Seconds between two pings, where clocks go."""

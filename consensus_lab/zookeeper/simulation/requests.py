@@ -202,6 +202,13 @@ class CloseSession(Described):
         return tr("closes its session")
 
 
+REQUESTS = (
+    *(Create, Delete, SetData, GetData, Exists, GetChildren, Multi, Sync),
+    *(AddWatch, Auth, GetAcl, SetAcl, CloseSession),
+)
+"""The requests that a client can send for a command."""
+
+
 def watch_kind(request: Any) -> WatchKind | None:
     """The kind of watch that a request asks for, if any."""
     if isinstance(request, AddWatch):

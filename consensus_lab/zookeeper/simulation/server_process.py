@@ -10,44 +10,26 @@ from consensus_lab.kernel import Address, Context, Disconnected, Process, Recove
 from consensus_lab.kernel.display import Listing, Outline
 from consensus_lab.zookeeper.simulation.live_server import TICK, Detail, LiveServer, Received, ServerView
 from consensus_lab.zookeeper.simulation.messages import (
-    AddWatch,
-    Auth,
-    CloseSession,
     Connect,
-    Create,
-    Delete,
-    Exists,
     Expire,
-    GetAcl,
-    GetChildren,
-    GetData,
     Logged,
     LogRead,
-    Multi,
     OnDisk,
     Ping,
     Pong,
     Saved,
     ServerTick,
-    SetAcl,
-    SetData,
     SetWatches,
-    Sync,
 )
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
 from consensus_lab.zookeeper.simulation.outline import outline
+from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
 TIMEOUT = 10.0
 """The session timeout in seconds, in casts with clocks."""
 
 READING = 1.0
 """The time in seconds that a server needs to read its log, if it opens its port before."""
-
-REQUESTS = (
-    *(Create, Delete, SetData, GetData, Exists, GetChildren, Multi, Sync),
-    *(AddWatch, Auth, GetAcl, SetAcl, CloseSession),
-)
-"""The requests that a client can send for a command."""
 
 
 @dataclass(kw_only=True)

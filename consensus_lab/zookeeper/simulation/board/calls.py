@@ -10,7 +10,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.zookeeper.simulation.board.words import error_of
 from consensus_lab.zookeeper.simulation.messages import Auth, Connect, Connected, Logged, Multi, Refused, Reply
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.server_process import REQUESTS
+from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
 
 @dataclass

@@ -19,7 +19,7 @@ from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, ServerView
 from consensus_lab.zookeeper.simulation.messages import Connect, Ping, SetWatches, Turn
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.server_process import REQUESTS
+from consensus_lab.zookeeper.simulation.requests import REQUESTS
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.paths import parent_of
 

@@ -16,7 +16,7 @@ from consensus_lab.zookeeper.simulation.board.reading import RECENT, client_name
 from consensus_lab.zookeeper.simulation.board.words import in_order, is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.server_process import REQUESTS
+from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
 LONGEST = 135
 """A sentence gets no further clause that would make it longer."""
