@@ -6,7 +6,7 @@ wait. (Apache: ZooKeeperServer.processPacket, processSasl; AuthenticationHelper.
 
 from __future__ import annotations
 
-from consensus_lab.zookeeper.core.acl import Ids, WrongServer
+from consensus_lab.zookeeper.core.acl import WrongServer
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.large_requests import size_of
 from consensus_lab.zookeeper.core.settings import Settings
@@ -42,19 +42,15 @@ class Identification:
         """Handle an auth packet: add the ids that it proves to those of the client."""
         try:
             packet = decode(AuthPacket, data)
-        except JuteError:
-            connection.close()
-            return True
-        provider = self._providers.get(packet.scheme or "")
-        try:
+            provider = self._providers.get(packet.scheme or "")
             proven = tuple(provider.authenticate(connection.ids, packet.auth)) if provider else ()
-        except WrongServer:
+        except (JuteError, WrongServer):
             connection.close()
             return True
         ids = tuple(dict.fromkeys(connection.ids + proven))
         if not proven or len(ids) >= MOST_IDS or size_of(ids) > MOST_ID_BYTES:
             return self._refuse(connection, xid, Code.AUTHFAILED)
-        self._add(connection, proven)
+        connection.ids = ids
         connection.reply(xid, 0)
         return False
 
@@ -75,13 +71,10 @@ class Identification:
                     code = Code.SESSIONCLOSEDREQUIRESASLAUTH if required else Code.AUTHFAILED
                     return self._refuse(connection, xid, code, encode(SetSASLResponse(None)))
             if connection.sasl.authorization_id is not None:
-                self._add(connection, self._sasl.identify(connection.sasl.authorization_id))
+                proven = self._sasl.identify(connection.sasl.authorization_id)
+                connection.ids = tuple(dict.fromkeys(connection.ids + proven))
         connection.reply(xid, 0, Code.OK, encode(SetSASLResponse(answer)))
         return False
-
-    @staticmethod
-    def _add(connection: Connection, ids: Ids) -> None:
-        connection.ids = tuple(dict.fromkeys(connection.ids + ids))
 
     @staticmethod
     def _refuse(connection: Connection, xid: int, code: Code, body: bytes = b"") -> bool:

@@ -25,52 +25,40 @@ class ClientService(Protocol):
 
     def lead(self, database: Database, epoch: int) -> None:
         """Start to serve clients as a leader."""
-        ...
 
     def learn(self, database: Database, *, observing: bool) -> None:
         """Start to serve clients as a follower or an observer."""
-        ...
 
     def read_only(self, database: Database) -> None:
         """Start to answer reads without a leader."""
-        ...
 
     def leave(self) -> None:
         """Stop serving clients: this server has no role now."""
-        ...
 
     def committed(self, txns: Sequence[Txn]) -> None:
         """Apply committed transactions, and answer the clients here that asked for them."""
-        ...
 
     @property
     def last_zxid(self) -> int:
         """On a leader: the last zxid given to a write. The write may not be proposed yet."""
-        ...
 
     def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST]) -> None:
         """On a leader: check and number the writes that a learner has forwarded."""
-        ...
 
     def synced(self) -> None:
         """On a learner: answer the oldest sync."""
-        ...
 
     def revalidate(self, learner: Address, session: int, timeout: int) -> bool:
         """On a leader: return whether the session of a client that moved to this learner is open."""
-        ...
 
     def revalidated(self, session: int, valid: bool) -> None:
         """On a learner: handle the leader's answer to that question."""
-        ...
 
     def touch(self, sessions: Iterable[tuple[int, int]]) -> None:
         """Keep sessions alive that a learner, or an observer of this follower, reports as active."""
-        ...
 
     def touched(self) -> tuple[tuple[int, int], ...]:
         """On a learner: return the sessions that were active since the last call, with their timeouts."""
-        ...
 
 
 class Replica:

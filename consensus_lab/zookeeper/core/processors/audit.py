@@ -11,8 +11,9 @@ from typing import Any, NamedTuple, Protocol
 
 from consensus_lab.zookeeper.core.acl import Ids, Providers, user_of
 from consensus_lab.zookeeper.core.acl_cache import AccessList
+from consensus_lab.zookeeper.core.acl_text import rights_text
 from consensus_lab.zookeeper.core.requests import Batch, Request
-from consensus_lab.zookeeper.wire.opcodes import MODES, CreateMode, OpCode, Perms
+from consensus_lab.zookeeper.wire.opcodes import MODES, CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import CloseSessionTxn, ErrorTxn
 
 OPERATIONS: dict[int, str] = {
@@ -30,7 +31,6 @@ OPERATIONS: dict[int, str] = {
 """The audited operations, with their names in the log."""
 
 EPHEMERAL_GONE = "ephemeralZNodeDeletionOnSessionCloseOrExpire"
-LETTERS = {"c": Perms.CREATE, "d": Perms.DELETE, "r": Perms.READ, "w": Perms.WRITE, "a": Perms.ADMIN}
 
 
 class Audit(NamedTuple):
@@ -119,9 +119,4 @@ def entry_of(type: int, asked: Any, txn: Any) -> AuditEntry:
 
 def acl_text(acl: AccessList | None) -> str:
     """Format an ACL as ``scheme:id:cdrwa``, entry after entry."""
-    return "".join(f"{entry.id.scheme}:{entry.id.id}:{letters(entry.perms)}" for entry in acl or ())
-
-
-def letters(perms: int) -> str:
-    """Format permissions as letters."""
-    return "".join(letter for letter, perm in LETTERS.items() if perms & perm)
+    return "".join(f"{entry.id.scheme}:{entry.id.id}:{rights_text(entry.perms)}" for entry in acl or ())

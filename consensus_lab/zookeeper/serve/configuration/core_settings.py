@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.core.acl import (
 )
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.serve.configuration.config import Config
-from consensus_lab.zookeeper.serve.configuration.properties import trimmed
+from consensus_lab.zookeeper.serve.configuration.value_kinds import words
 
 PREFIX = "zookeeper.authProvider."
 SUPER_USER = "zookeeper.superUser"
@@ -117,7 +117,7 @@ def sasl(config: Config) -> SaslProvider:
 
 def ensemble(config: Config) -> Provider:
     names = config.properties.get("zookeeper.ensembleAuthName")
-    return EnsembleProvider(None if names is None else list(filter(None, map(trimmed, names.split(",")))))
+    return EnsembleProvider(None if names is None else words(names))
 
 
 MAKERS: dict[str, tuple[str, Callable[[Config], Provider]]] = {

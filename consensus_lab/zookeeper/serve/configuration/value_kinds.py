@@ -51,15 +51,8 @@ def number(least: int = -MOST - 1, most: int = MOST) -> Kind:
 
 def choice(**words: Any) -> Kind:
     """One of a few words, in upper or lower case."""
-
-    def read(text: str) -> Any:
-        try:
-            return words[text.lower()]
-        except KeyError:
-            raise ValueError from None
-
-    *first, last = words
-    return Kind(read, f"{', '.join(first)} or {last}" if first else last)
+    kind = exactly(**words)
+    return Kind(lambda text: kind.read(text.lower()), kind.allowed)
 
 
 def exactly(**words: Any) -> Kind:
@@ -70,7 +63,8 @@ def exactly(**words: Any) -> Kind:
             raise ValueError
         return words[text]
 
-    return Kind(read, " or ".join(words))
+    *first, last = words
+    return Kind(read, f"{', '.join(first)} or {last}" if first else last)
 
 
 def digest_algorithm(text: str) -> str:
@@ -99,17 +93,6 @@ def part(text: str) -> float:
     if not 0 <= value <= 1:
         raise ValueError
     return value
-
-
-def class_name(*names: str) -> Kind:
-    """The full name of one of these Java classes, case-sensitive."""
-
-    def read(text: str) -> str:
-        if text not in names:
-            raise ValueError
-        return text
-
-    return Kind(read, f"{', '.join(names[:-1])} or {names[-1]}")
 
 
 def interval(text: str) -> int:
@@ -195,4 +178,4 @@ WORDS = Kind(words, "words between commas")
 DEFAULT_METRICS = "org.apache.zookeeper.metrics.impl.DefaultMetricsProvider"
 NO_METRICS = "org.apache.zookeeper.metrics.impl.NullMetricsProvider"
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
-METRICS = class_name(DEFAULT_METRICS, NO_METRICS, PROMETHEUS)
+METRICS = exactly(**{name: name for name in (DEFAULT_METRICS, NO_METRICS, PROMETHEUS)})

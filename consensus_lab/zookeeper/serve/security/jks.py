@@ -10,10 +10,10 @@ bytes from the password, and the key is XORed with it.
 
 from __future__ import annotations
 
-import struct
 from dataclasses import dataclass, field
 from hashlib import sha1
 from hmac import compare_digest
+from io import BytesIO
 
 MAGIC = 0xFEEDFEED
 WHITENER = b"Mighty Aphrodite"
@@ -69,24 +69,19 @@ class Reader:
     """Reads one field after another. Raises JksError at the end of the bytes."""
 
     def __init__(self, data: bytes) -> None:
-        self._data = data
-        self._at = 0
+        self._stream = BytesIO(data)
 
     def take(self, count: int) -> bytes:
-        end = self._at + count
-        if end > len(self._data):
+        found = self._stream.read(count)
+        if len(found) < count:
             raise JksError("the file ends too early")
-        found = self._data[self._at : end]
-        self._at = end
         return found
 
     def number(self) -> int:
-        value: int = struct.unpack(">I", self.take(4))[0]
-        return value
+        return int.from_bytes(self.take(4), "big")
 
     def text(self) -> bytes:
-        length: int = struct.unpack(">H", self.take(2))[0]
-        return self.take(length)
+        return self.take(int.from_bytes(self.take(2), "big"))
 
     def certificate(self, version: int) -> bytes:
         if version == 2:

@@ -9,7 +9,6 @@ import os
 import struct
 from collections.abc import Iterator
 from pathlib import Path
-from types import TracebackType
 from typing import IO
 
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
@@ -39,9 +38,7 @@ class SnappyFile:
     def __enter__(self) -> SnappyFile:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *error: object) -> None:
         self._write_block(bytes(self._rest))
         self._file.close()
 
