@@ -24,6 +24,7 @@ from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.simulation import recipe_errors
 from consensus_lab.zookeeper.simulation.client_view import ClientView, Outcome, RecipeLine
 from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer
+from consensus_lab.zookeeper.simulation.live_server import TIMEOUT
 from consensus_lab.zookeeper.simulation.messages import (
     Connect,
     Connected,
@@ -50,8 +51,6 @@ from consensus_lab.zookeeper.wire.records import ConnectResponse
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
 """A recipe: a coroutine function, or a class with a coroutine `play(zk)`."""
 
-TIMEOUT = 10_000
-"""ms: how long a session outlives its connection."""
 CONNECTIONS = 1_000
 """More than a client has between two crashes, so that no two of its connections have the same number."""
 

@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import password
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.core.watches import Mode
+from consensus_lab.zookeeper.core.watches import Mode, WatchManager
 from consensus_lab.zookeeper.simulation.messages import (
     Connect,
     Connected,
@@ -42,7 +42,8 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest, ConnectResponse
 NOBODY: Address = ""
 """The session that creates the nodes that exist from the beginning."""
 
-TIMEOUT = 10_000  # ms
+TIMEOUT = 10_000
+"""ms: how long a session outlives its connection."""
 TICK = 2_000
 """ms. The server knows the time of its last tick only. That gives the right bucket, because TICK divides TIMEOUT."""
 UNASKED = frozenset({PING_XID, AUTH_XID, SET_WATCHES_XID})
@@ -274,40 +275,31 @@ class LiveServer:
         )
         # the next records contain these numbers
         ids = (tree.last_processed_zxid, self.now, *self.sessions) if self.exact else ()
-        return self.view(), (ids, proven, self._modes() if staying else ())
+        modes = sorted(self._watches(tree.data_watches) + self._watches(tree.child_watches)) if staying else ()
+        return self.view(), (ids, proven, tuple(modes))
 
     def check(self, expected: Any) -> None:
         """Nothing to check: this code is deterministic."""
 
-    def _modes(self) -> Hashable:
-        """How each client watches each path, where some watch for more than one event."""
-        tree = self.database.tree
-        by_connection = {id(connection): client for client, connection in self.connections.items()}
-        found = []
-        for table in (tree.data_watches.by_path, tree.child_watches.by_path):
-            for path, modes in table.items():
-                found += [(path, by_connection.get(id(watcher), NOBODY), mode) for watcher, mode in modes.items()]
-        return tuple(sorted(found))
+    def _watches(self, table: WatchManager) -> list[tuple[str, Address, Mode]]:
+        """Which client watches which path, and how, in a fixed order."""
+        clients = {id(connection): client for client, connection in self.connections.items()}
+        return sorted(
+            (path, clients.get(id(watcher), NOBODY), mode)
+            for path, modes in table.by_path.items()
+            for watcher, mode in modes.items()
+        )
 
     def view(self) -> ServerView:
         """Its visible state, without ZooKeeper's own nodes."""
         tree = self.database.tree
-        by_connection = {id(connection): client for client, connection in self.connections.items()}
         nodes = [
             self._znode(path, node)
             for path, node in tree.nodes.items()
             if path not in ("", "/") and not path.startswith(PROC)
         ]
-        data, child = (
-            tuple(
-                sorted(
-                    (path, by_connection.get(id(watcher), NOBODY))
-                    for path, by in table.by_path.items()
-                    for watcher in by
-                )
-            )
-            for table in (tree.data_watches, tree.child_watches)
-        )
+        data = tuple(watch[:2] for watch in self._watches(tree.data_watches))
+        child = tuple(watch[:2] for watch in self._watches(tree.child_watches))
         connected = tuple(sorted((client, self._owner(by.session_id)) for client, by in self.connections.items()))
         lives = self.database.sessions
         sessions = tuple((self.owners[session], session in lives) for session in self.sessions[1:])
