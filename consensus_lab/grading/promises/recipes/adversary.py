@@ -137,17 +137,14 @@ def _each_disturbance(kind: type, promise: Promise, faults: bool) -> Iterator[Ga
 
 def _behind_its_back(game: Game, moves: list[ClientMove | Act], acts: list[Act], client: str) -> Game:
     """After these moves the client stands still, while the next act happens and the others go on as far as they can."""
-    for move in moves:
-        game.move(move)
-    game.act(acts)
+    game.make(moves).act(acts)
     game.calm(without=client)
     return game.play((), acts)
 
 
 def _always_overtaken(game: Game, given: Iterable[Act]) -> Game:
     """The other client is faster than each write of the first call, and wakes it in vain whenever it waits."""
-    for act in (*given, game.promise.acts[0]):
-        game.move(act)
+    game.make([*given, game.promise.acts[0]])
     turns = STUBBORN
     while game.error is None and turns and not game.run.calls[0].ended:
         busy = game.run.busy()
@@ -160,8 +157,7 @@ def _always_overtaken(game: Game, given: Iterable[Act]) -> Game:
 
 def always_lost(game: Game, requests: tuple[type, ...]) -> Game:
     """Each request of these kinds is lost, for a long time."""
-    for act in game.promise.given:
-        game.move(act)
+    game.make(game.promise.given)
     acts, turns = list(game.promise.acts), STUBBORN
     while game.error is None and ((busy := game.run.busy()) or game.act(acts)):
         for client in busy[:1]:
@@ -189,9 +185,7 @@ class _Chance:
         self.cursed: dict[str, int] = {}  # how many more requests of a client are lost
 
     def play(self) -> Game:
-        game = self.game
-        for act in game.promise.given:
-            game.move(act)
+        game = self.game.make(self.game.promise.given)
         while game.error is None and self._next():
             pass
         return game

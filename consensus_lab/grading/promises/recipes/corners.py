@@ -67,9 +67,7 @@ def _raced(kind: type, promise: Promise, race: Race) -> Iterator[Game]:
     for before, client in _writes(calm, since):
         for step in (Step.LOSE_REQUEST, Step.LOSE_ANSWER):
             for pauses in (True, False):
-                game = Game(kind, promise)
-                for move in (*before, ClientMove(step, client), rival):
-                    game.move(move)
+                game = Game(kind, promise).make([*before, ClientMove(step, client), rival])
                 has_paused = _rival_goes_on(game, pauses)
                 game.calm(without="c2")
                 yield game.play((), later)

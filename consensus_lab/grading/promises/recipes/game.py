@@ -60,6 +60,12 @@ class Game:
             self.error = error
         return True
 
+    def make(self, moves: Iterable[ClientMove | Act]) -> Game:
+        """Make those of the moves that are possible."""
+        for move in moves:
+            self.move(move)
+        return self
+
     def calm(self, without: str = "") -> None:
         """Let the clients go on in turn, until all have finished or wait."""
         while self.error is None and (busy := [client for client in self.run.busy() if client != without]):
@@ -76,8 +82,7 @@ class Game:
 
     def play(self, moves: Iterable[ClientMove | Act], then: Iterable[Act] = ()) -> Game:
         """Make those of the moves that are possible. Then finish calmly, with one act after another."""
-        for move in moves:
-            self.move(move)
+        self.make(moves)
         acts = list(then)
         self.calm()
         while self.act(acts):

@@ -44,9 +44,8 @@ class Case(DoesEachTask):
         self.starts = list(starts)
         dice.shuffle(starts)
         mortals = [client for client in self.clients[: len(first)] if self.roles[client] in trouble.mortal]
-        crashes: list[Act] = []
-        for client in dice.sample(mortals, dice.count(0, min(2, len(mortals)))):
-            crashes.append(partial(_crashes, client=client))
+        victims = dice.sample(mortals, dice.count(0, min(2, len(mortals))))
+        crashes = [partial(_crashes, client=client) for client in victims]
         self.mix(dice, [*starts, *crashes, *self.spares], self.tasks)
         if dice.random() < 0.5:  # all tasks at once, so that workers finish at the same time
             self.given, self.acts = list(self.tasks), [act for act in self.acts if act not in self.tasks]
@@ -56,19 +55,14 @@ class Case(DoesEachTask):
         self.path, self.made_with = self.usual_path, ()
         self.clients = [f"c{number}" for number in range(1, len(roles) + 1)]
         self.roles = dict(zip(self.clients, roles, strict=True))
-        clause_of = {MASTER: _as_master, WORKER: _as_worker}
-        return [self.calls(client, role, said=clause_of[role](client)) for client, role in self.roles.items()]
+        return [self.calls(client, role, said=start_clause(client, role)) for client, role in self.roles.items()]
 
     def may_expire(self, run: Run, client: str) -> bool:
         return self.roles[client] in self.trouble.mortal
 
 
-def _as_master(client: str) -> str:
-    return tr("the master {client} starts", client=client)
-
-
-def _as_worker(client: str) -> str:
-    return tr("the worker {client} starts", client=client)
+def start_clause(client: str, role: str) -> str:
+    return tr("the master {client} starts" if role == MASTER else "the worker {client} starts", client=client)
 
 
 def _crashes(run: Run, client: str) -> bool:

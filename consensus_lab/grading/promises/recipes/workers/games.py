@@ -89,9 +89,8 @@ def _each_fault(program: type, case: Case) -> Iterator[Game]:
     every = 1 + len(points) // MOST_POINTS
     for place, victim in (each for at, each in enumerate(points) if at % every == 0 or each[0] in calm.writes):
         for step in steps if mortal or place in calm.writes else steps[:1]:
-            game, before = Game(program, case), calm.moves[:place]
-            for move in (*before, ClientMove(step, victim)):
-                game.move(move)
+            before = calm.moves[:place]
+            game = Game(program, case).make([*before, ClientMove(step, victim)])
             for act in (each for each in (*case.starts, first, second) if each not in before):
                 go_on(game, victim)
                 game.move(act)

@@ -15,7 +15,8 @@ from consensus_lab.grading.promises.recipes.game import Game
 from consensus_lab.grading.promises.recipes.promise import Broken
 from consensus_lab.grading.promises.recipes.report import Replay, Retold
 from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run
-from consensus_lab.grading.promises.recipes.workers.host import COUNT, MASTER, Began, Chose, process_of
+from consensus_lab.grading.promises.recipes.workers.cases import start_clause
+from consensus_lab.grading.promises.recipes.workers.host import COUNT, Began, Chose, process_of
 from consensus_lab.grading.promises.recipes.workers.promises import LEDGERS
 from consensus_lab.grading.zookeeper_run import changes, fault_in, paths_of, request_in, watches_of
 from consensus_lab.language.sentences import tr
@@ -85,8 +86,7 @@ def _of_steps(run: Run, replay: Replay) -> Iterator[GameLine]:
             case Crash() | Reset() | Fire(timer=m.Expire()):
                 yield GameLine(number, Kind.FAULT, f"✗ {fault_in(before, step)}")
             case Submit(to=client, request=m.Call(method=role)):
-                starts = "the master {client} starts" if role == MASTER else "the worker {client} starts"
-                yield GameLine(number, Kind.START, tr(starts, client=client))
+                yield GameLine(number, Kind.START, start_clause(client, role))
             case Deliver(sender=run.other, message=m.Create(path=path)) if path.count("/") == 2:
                 comes = "the grader ({client}) creates the task {path}"
                 yield GameLine(number, Kind.WORK, tr(comes, client=run.other, path=path))
