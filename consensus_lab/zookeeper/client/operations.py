@@ -13,32 +13,16 @@ from consensus_lab.zookeeper.client.security import Entry
 from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.client.watch_manager import Watching, WatchKind
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.jute import NULL, Record, decode, encode, utf8
 from consensus_lab.zookeeper.wire.layouts import Layouts
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode, WatcherType
-from consensus_lab.zookeeper.wire.records import (
-    ACL,
-    AddWatchRequest,
-    CreateRequest,
-    CreateTTLRequest,
-    GetACLRequest,
-    GetACLResponse,
-    GetAllChildrenNumberRequest,
-    GetAllChildrenNumberResponse,
-    GetEphemeralsRequest,
-    GetEphemeralsResponse,
-    ReconfigRequest,
-    RemoveWatchesRequest,
-    SetACLRequest,
-    SyncRequest,
-    WhoAmIResponse,
-)
 
 INT = struct.Struct(">i")
 STAT = struct.Struct(">qqqqiiiqiiq")
 PATH_AND_WATCH = Layouts(">i{}s?")
 PATH_AND_VERSION = Layouts(">i{}si")
-OPEN_ACL = encode(CreateRequest("", b"", OPEN_ACL_UNSAFE, 0))[8:-4]
+OPEN_ACL = encode(r.CreateRequest("", b"", OPEN_ACL_UNSAFE, 0))[8:-4]
 """The list of rights that most nodes are created with."""
 
 
@@ -94,14 +78,14 @@ def read_children(data: bytes, at: int, end: int) -> list[str]:
 
 
 def create(
-    path: str, value: bytes | None, acl: Sequence[ACL] | None, mode: CreateMode, *, with_stat: bool = False
+    path: str, value: bytes | None, acl: Sequence[r.ACL] | None, mode: CreateMode, *, with_stat: bool = False
 ) -> Packet:
     """Create a node of any kind but those with a time to live."""
     if acl is None and value is not None:
         name = utf8(path)
         body = b"".join((INT.pack(len(name)), name, INT.pack(len(value)), value, OPEN_ACL, INT.pack(mode)))
     else:
-        body = encode(CreateRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode))
+        body = encode(r.CreateRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode))
     if mode is CreateMode.CONTAINER:
         return Packet(OpCode.create_container, body, read_path_and_stat if with_stat else _path_only, path)
     if with_stat:
@@ -110,10 +94,10 @@ def create(
 
 
 def create_ttl(
-    path: str, value: bytes | None, acl: Sequence[ACL] | None, mode: CreateMode, ttl: int, *, with_stat: bool = False
+    path: str, value: bytes | None, acl: Sequence[r.ACL] | None, mode: CreateMode, ttl: int, *, with_stat: bool = False
 ) -> Packet:
     """Create a node that is deleted when it has no children and was not changed for `ttl` ms."""
-    record = CreateTTLRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode, ttl)
+    record = r.CreateTTLRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode, ttl)
     return Packet(OpCode.create_ttl, encode(record), read_path_and_stat if with_stat else _path_only, path)
 
 
@@ -164,51 +148,51 @@ def _asked(path: str, watcher: Watching | None) -> bytes:
 
 
 def get_acl(path: str) -> Packet:
-    return Packet(OpCode.get_acl, encode(GetACLRequest(path)), _read_acl, path)
+    return Packet(OpCode.get_acl, encode(r.GetACLRequest(path)), _read_acl, path)
 
 
-def _read_acl(data: bytes, at: int, end: int) -> tuple[list[ACL], ZnodeStat]:
-    found = decode(GetACLResponse, data, at)
+def _read_acl(data: bytes, at: int, end: int) -> tuple[list[r.ACL], ZnodeStat]:
+    found = decode(r.GetACLResponse, data, at)
     return [Entry(each.perms, each.id) for each in found.acl or ()], ZnodeStat(*astuple(found.stat))
 
 
-def set_acl(path: str, acl: tuple[ACL, ...], version: int) -> Packet:
-    return Packet(OpCode.set_acl, encode(SetACLRequest(path, acl, version)), read_stat, path)
+def set_acl(path: str, acl: tuple[r.ACL, ...], version: int) -> Packet:
+    return Packet(OpCode.set_acl, encode(r.SetACLRequest(path, acl, version)), read_stat, path)
 
 
 def sync(path: str) -> Packet:
-    return Packet(OpCode.sync, encode(SyncRequest(path)), read_path, path)
+    return Packet(OpCode.sync, encode(r.SyncRequest(path)), read_path, path)
 
 
 def add_watch(path: str, mode: AddWatchMode, watcher: Watching) -> Packet:
     """Watch always, a node or all below it."""
     kind = WatchKind.PERSISTENT_RECURSIVE if mode is AddWatchMode.PERSISTENT_RECURSIVE else WatchKind.PERSISTENT
-    return Packet(OpCode.add_watch, encode(AddWatchRequest(path, mode)), path=path, watcher=watcher, kind=kind)
+    return Packet(OpCode.add_watch, encode(r.AddWatchRequest(path, mode)), path=path, watcher=watcher, kind=kind)
 
 
 def remove_watches(path: str, type: WatcherType) -> Packet:
-    return Packet(OpCode.remove_watches, encode(RemoveWatchesRequest(path, type)), path=path)
+    return Packet(OpCode.remove_watches, encode(r.RemoveWatchesRequest(path, type)), path=path)
 
 
 def get_ephemerals(prefix: str) -> Packet:
-    read = read_field(GetEphemeralsResponse, "ephemerals")
-    return Packet(OpCode.get_ephemerals, encode(GetEphemeralsRequest(prefix)), read, prefix)
+    read = read_field(r.GetEphemeralsResponse, "ephemerals")
+    return Packet(OpCode.get_ephemerals, encode(r.GetEphemeralsRequest(prefix)), read, prefix)
 
 
 def get_all_children_number(path: str) -> Packet:
-    read = read_field(GetAllChildrenNumberResponse, "total_number")
-    return Packet(OpCode.get_all_children_number, encode(GetAllChildrenNumberRequest(path)), read, path)
+    read = read_field(r.GetAllChildrenNumberResponse, "total_number")
+    return Packet(OpCode.get_all_children_number, encode(r.GetAllChildrenNumberRequest(path)), read, path)
 
 
 def who_am_i() -> Packet:
-    return Packet(OpCode.who_am_i, read=read_field(WhoAmIResponse, "client_info"))
+    return Packet(OpCode.who_am_i, read=read_field(r.WhoAmIResponse, "client_info"))
 
 
 def reconfig(joining: str | None, leaving: str | None, members: str | None, from_config: int) -> Packet:
     """Change the members of the ensemble. The answer is the new configuration, in the format of getData for its
     node.
     """
-    return Packet(OpCode.reconfig, encode(ReconfigRequest(joining, leaving, members, from_config)), read_data)
+    return Packet(OpCode.reconfig, encode(r.ReconfigRequest(joining, leaving, members, from_config)), read_data)
 
 
 def close_session() -> Packet:

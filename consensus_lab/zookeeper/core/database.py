@@ -13,21 +13,11 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.digest import VERSION
 from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, ttl_owner
 from consensus_lab.zookeeper.core.txns import Part
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 from consensus_lab.zookeeper.wire.jute import utf8
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from consensus_lab.zookeeper.wire.records import (
-    CreateContainerTxn,
-    CreateTTLTxn,
-    CreateTxn,
-    DeleteTxn,
-    ErrorTxn,
-    SetACLTxn,
-    SetDataTxn,
-    TxnDigest,
-    TxnHeader,
-)
 
 
 @dataclass(slots=True)
@@ -49,7 +39,7 @@ class Database:
         self.digest_from_zxid = 0  # a fuzzy snapshot's tree is only valid after the log is replayed up to here
         self.mismatches = 0
 
-    def replay(self, header: TxnHeader, txn: Any, digest: TxnDigest | None = None) -> Applied:
+    def replay(self, header: r.TxnHeader, txn: Any, digest: r.TxnDigest | None = None) -> Applied:
         """Apply a logged transaction. It may already be applied."""
         known = digest is not None and digest.version == VERSION and header.zxid >= self.digest_from_zxid
         expected = digest.tree_digest & LONG_MASK if digest is not None and known else None
@@ -89,15 +79,15 @@ class Database:
 
     # -- one method for each type of transaction ---------------------------------------------------------------------
 
-    def _create(self, applied: Applied, txn: CreateTxn, session_id: int, zxid: int, time: int) -> None:
+    def _create(self, applied: Applied, txn: r.CreateTxn, session_id: int, zxid: int, time: int) -> None:
         self._create_owned(applied, txn, session_id if txn.ephemeral else 0, zxid, time)
 
     def _create_container(
-        self, applied: Applied, txn: CreateContainerTxn, session_id: int, zxid: int, time: int
+        self, applied: Applied, txn: r.CreateContainerTxn, session_id: int, zxid: int, time: int
     ) -> None:
         self._create_owned(applied, txn, CONTAINER_OWNER, zxid, time)
 
-    def _create_ttl(self, applied: Applied, txn: CreateTTLTxn, session_id: int, zxid: int, time: int) -> None:
+    def _create_ttl(self, applied: Applied, txn: r.CreateTTLTxn, session_id: int, zxid: int, time: int) -> None:
         self._create_owned(applied, txn, ttl_owner(txn.ttl), zxid, time)
 
     def _create_owned(self, applied: Applied, txn: Any, owner: int, zxid: int, time: int) -> None:
@@ -108,24 +98,24 @@ class Database:
         if applied.type != OpCode.create:
             applied.body += node.encoded_stat()
 
-    def _delete(self, applied: Applied, txn: DeleteTxn, session_id: int, zxid: int, time: int) -> None:
+    def _delete(self, applied: Applied, txn: r.DeleteTxn, session_id: int, zxid: int, time: int) -> None:
         self.tree.delete(txn.path, zxid)
 
-    def _set_data(self, applied: Applied, txn: SetDataTxn, session_id: int, zxid: int, time: int) -> None:
+    def _set_data(self, applied: Applied, txn: r.SetDataTxn, session_id: int, zxid: int, time: int) -> None:
         applied.body = self.tree.set_data(txn.path, txn.data, txn.version, zxid, time).encoded_stat()
 
-    def _reconfig(self, applied: Applied, txn: SetDataTxn, session_id: int, zxid: int, time: int) -> None:
+    def _reconfig(self, applied: Applied, txn: r.SetDataTxn, session_id: int, zxid: int, time: int) -> None:
         self._set_data(applied, txn, session_id, zxid, time)
         data = txn.data or b""
         applied.body = len(data).to_bytes(4, "big") + data + applied.body
 
-    def _set_acl(self, applied: Applied, txn: SetACLTxn, session_id: int, zxid: int, time: int) -> None:
+    def _set_acl(self, applied: Applied, txn: r.SetACLTxn, session_id: int, zxid: int, time: int) -> None:
         applied.body = self.tree.set_acl(txn.path, txn.acl, txn.version).encoded_stat()
 
     def _check(self, applied: Applied, txn: Any, session_id: int, zxid: int, time: int) -> None:
         """Do nothing: the version was checked before the transaction was logged."""
 
-    def _fail(self, applied: Applied, txn: ErrorTxn, session_id: int, zxid: int, time: int) -> None:
+    def _fail(self, applied: Applied, txn: r.ErrorTxn, session_id: int, zxid: int, time: int) -> None:
         applied.error = txn.err
 
     def _create_session(self, applied: Applied, txn: Any, session_id: int, zxid: int, time: int) -> None:

@@ -10,66 +10,40 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from consensus_lab.zookeeper.core.acl import Ids
 from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError
 from consensus_lab.zookeeper.wire.opcodes import EPHEMERAL_MODES, MODES, TTL_MODES, CreateMode, OpCode
-from consensus_lab.zookeeper.wire.records import (
-    AddWatchRequest,
-    AuthPacket,
-    CheckVersionRequest,
-    CheckWatchesRequest,
-    CreateRequest,
-    CreateTTLRequest,
-    DeleteContainerRequest,
-    DeleteRequest,
-    ErrorTxn,
-    ExistsRequest,
-    GetACLRequest,
-    GetAllChildrenNumberRequest,
-    GetChildren2Request,
-    GetChildrenRequest,
-    GetDataRequest,
-    GetEphemeralsRequest,
-    GetSASLRequest,
-    MultiHeader,
-    ReconfigRequest,
-    RemoveWatchesRequest,
-    SetACLRequest,
-    SetDataRequest,
-    SetWatches,
-    SetWatches2,
-    SyncRequest,
-)
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.core.connection import Connection
 
 REQUEST_RECORDS: dict[int, type] = {
-    OpCode.create: CreateRequest,
-    OpCode.create2: CreateRequest,
-    OpCode.create_container: CreateRequest,
-    OpCode.create_ttl: CreateTTLRequest,
-    OpCode.delete: DeleteRequest,
-    OpCode.delete_container: DeleteContainerRequest,
-    OpCode.exists: ExistsRequest,
-    OpCode.get_data: GetDataRequest,
-    OpCode.set_data: SetDataRequest,
-    OpCode.get_acl: GetACLRequest,
-    OpCode.set_acl: SetACLRequest,
-    OpCode.get_children: GetChildrenRequest,
-    OpCode.get_children2: GetChildren2Request,
-    OpCode.get_all_children_number: GetAllChildrenNumberRequest,
-    OpCode.get_ephemerals: GetEphemeralsRequest,
-    OpCode.sync: SyncRequest,
-    OpCode.check: CheckVersionRequest,
-    OpCode.reconfig: ReconfigRequest,
-    OpCode.check_watches: CheckWatchesRequest,
-    OpCode.remove_watches: RemoveWatchesRequest,
-    OpCode.set_watches: SetWatches,
-    OpCode.set_watches2: SetWatches2,
-    OpCode.add_watch: AddWatchRequest,
-    OpCode.auth: AuthPacket,
-    OpCode.sasl: GetSASLRequest,
+    OpCode.create: r.CreateRequest,
+    OpCode.create2: r.CreateRequest,
+    OpCode.create_container: r.CreateRequest,
+    OpCode.create_ttl: r.CreateTTLRequest,
+    OpCode.delete: r.DeleteRequest,
+    OpCode.delete_container: r.DeleteContainerRequest,
+    OpCode.exists: r.ExistsRequest,
+    OpCode.get_data: r.GetDataRequest,
+    OpCode.set_data: r.SetDataRequest,
+    OpCode.get_acl: r.GetACLRequest,
+    OpCode.set_acl: r.SetACLRequest,
+    OpCode.get_children: r.GetChildrenRequest,
+    OpCode.get_children2: r.GetChildren2Request,
+    OpCode.get_all_children_number: r.GetAllChildrenNumberRequest,
+    OpCode.get_ephemerals: r.GetEphemeralsRequest,
+    OpCode.sync: r.SyncRequest,
+    OpCode.check: r.CheckVersionRequest,
+    OpCode.reconfig: r.ReconfigRequest,
+    OpCode.check_watches: r.CheckWatchesRequest,
+    OpCode.remove_watches: r.RemoveWatchesRequest,
+    OpCode.set_watches: r.SetWatches,
+    OpCode.set_watches2: r.SetWatches2,
+    OpCode.add_watch: r.AddWatchRequest,
+    OpCode.auth: r.AuthPacket,
+    OpCode.sasl: r.GetSASLRequest,
 }
 """The record after a request's header. A multi has several of these; other types of requests have none."""
 
@@ -138,7 +112,7 @@ class Request:
     def fail(self, code: Code) -> None:
         """Refuse the request. The log then contains the error."""
         self.txn_type = OpCode.error
-        self.txn = ErrorTxn(code)
+        self.txn = r.ErrorTxn(code)
         self.digest = None
 
 
@@ -162,7 +136,7 @@ def decode_request(type: int, data: bytes, at: int = 0) -> Any:
 def decode_multi(archive: InputArchive, allowed: frozenset[OpCode]) -> tuple[Op, ...]:
     """Decode the operations of a multi, up to its end mark. Raises JuteError, also for a read among writes."""
     ops = []
-    while not (header := archive.read_record(MultiHeader)).done:
+    while not (header := archive.read_record(r.MultiHeader)).done:
         if header.type not in allowed:
             raise JuteError(f"Invalid type of op: {header.type}")
         record: Any = archive.read_record(REQUEST_RECORDS[header.type])
@@ -174,15 +148,15 @@ def decode_multi(archive: InputArchive, allowed: frozenset[OpCode]) -> tuple[Op,
 
 def _settled(type: int, record: Any) -> Op:
     """Return the operation with its real type: a create's mode can change it. Reads in a multi set no watches."""
-    if isinstance(record, CreateRequest):
+    if isinstance(record, r.CreateRequest):
         if record.flags not in MODES or record.flags in TTL_MODES:
             raise JuteError(f"invalid flag {record.flags} for create mode")
         if record.flags == CreateMode.CONTAINER:
             return Op(OpCode.create_container, record)
-    elif isinstance(record, CreateTTLRequest):
+    elif isinstance(record, r.CreateTTLRequest):
         if record.flags not in TTL_MODES:
-            return _settled(OpCode.create, CreateRequest(record.path, record.data, record.acl, record.flags))
-    elif isinstance(record, GetDataRequest | GetChildrenRequest):
+            return _settled(OpCode.create, r.CreateRequest(record.path, record.data, record.acl, record.flags))
+    elif isinstance(record, r.GetDataRequest | r.GetChildrenRequest):
         return Op(type, replace(record, watch=False))
     return Op(type, record)
 
@@ -190,4 +164,4 @@ def _settled(type: int, record: Any) -> Op:
 def creates_ephemeral(record: Any) -> bool:
     """Return whether a request, or an operation in it, creates an ephemeral node."""
     records = [op.record for op in record] if isinstance(record, tuple) else [record]
-    return any(isinstance(asked, CreateRequest) and asked.flags in EPHEMERAL_MODES for asked in records)
+    return any(isinstance(asked, r.CreateRequest) and asked.flags in EPHEMERAL_MODES for asked in records)

@@ -11,25 +11,9 @@ from typing import Any, NamedTuple
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError, decode, encode, utf8
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from consensus_lab.zookeeper.wire.records import (
-    CheckVersionTxn,
-    CloseSessionTxn,
-    CreateContainerTxn,
-    CreateSessionTxn,
-    CreateTTLTxn,
-    CreateTxn,
-    CreateTxnV0,
-    DeleteTxn,
-    ErrorTxn,
-    MultiTxn,
-    SetACLTxn,
-    SetDataTxn,
-    Txn,
-    TxnDigest,
-    TxnHeader,
-)
 
 
 class Part(NamedTuple):
@@ -40,23 +24,23 @@ class Part(NamedTuple):
 
 
 TXN_RECORDS: dict[int, type] = {
-    OpCode.create: CreateTxn,
-    OpCode.create2: CreateTxn,
-    OpCode.create_ttl: CreateTTLTxn,
-    OpCode.create_container: CreateContainerTxn,
-    OpCode.delete: DeleteTxn,
-    OpCode.delete_container: DeleteTxn,
-    OpCode.set_data: SetDataTxn,
-    OpCode.reconfig: SetDataTxn,
-    OpCode.set_acl: SetACLTxn,
-    OpCode.create_session: CreateSessionTxn,
-    OpCode.close_session: CloseSessionTxn,
-    OpCode.error: ErrorTxn,
-    OpCode.multi: MultiTxn,
+    OpCode.create: r.CreateTxn,
+    OpCode.create2: r.CreateTxn,
+    OpCode.create_ttl: r.CreateTTLTxn,
+    OpCode.create_container: r.CreateContainerTxn,
+    OpCode.delete: r.DeleteTxn,
+    OpCode.delete_container: r.DeleteTxn,
+    OpCode.set_data: r.SetDataTxn,
+    OpCode.reconfig: r.SetDataTxn,
+    OpCode.set_acl: r.SetACLTxn,
+    OpCode.create_session: r.CreateSessionTxn,
+    OpCode.close_session: r.CloseSessionTxn,
+    OpCode.error: r.ErrorTxn,
+    OpCode.multi: r.MultiTxn,
 }
 """The record after the header, by transaction type."""
 
-SUB_TXN_RECORDS: dict[int, type] = TXN_RECORDS | {OpCode.check: CheckVersionTxn}
+SUB_TXN_RECORDS: dict[int, type] = TXN_RECORDS | {OpCode.check: r.CheckVersionTxn}
 """The record of an operation in a multi, by its type."""
 
 HEADER = struct.Struct(">qiqqi")
@@ -73,9 +57,9 @@ class LoggedTxn(NamedTuple):
     `txn` is None for a closeSession from a server older than 3.6; `digest` is None if digests were off.
     """
 
-    header: TxnHeader
+    header: r.TxnHeader
     txn: Any
-    digest: TxnDigest | None
+    digest: r.TxnDigest | None
 
 
 def encode_txn(session_id: int, cxid: int, zxid: int, time: int, type: int, txn: Any, digest: int | None) -> bytes:
@@ -100,10 +84,10 @@ def encode_body(txn: Any) -> bytes:
 
 def encode_multi(parts: tuple[Part, ...]) -> bytes:
     """Encode a multi. Each operation is encoded as it would be alone."""
-    return encode(MultiTxn(tuple([Txn(type, encode_body(txn)) for type, txn in parts])))
+    return encode(r.MultiTxn(tuple([r.Txn(type, encode_body(txn)) for type, txn in parts])))
 
 
-def encode_set_data(txn: SetDataTxn) -> bytes:
+def encode_set_data(txn: r.SetDataTxn) -> bytes:
     """The same bytes as from the general codec, but faster: every second write is one of these."""
     path, data = utf8(txn.path), txn.data
     if data is None:
@@ -111,7 +95,7 @@ def encode_set_data(txn: SetDataTxn) -> bytes:
     return b"%b%b%b%b%b" % (_int(len(path)), path, _int(len(data)), data, _int(txn.version))
 
 
-def encode_create(txn: CreateTxn) -> bytes:
+def encode_create(txn: r.CreateTxn) -> bytes:
     """The same, for nodes with the open ACL."""
     path, data = utf8(txn.path), txn.data
     if data is None or txn.acl is not OPEN_ACL_UNSAFE:
@@ -121,8 +105,8 @@ def encode_create(txn: CreateTxn) -> bytes:
 
 
 SHORT_WAYS: dict[type, Callable[[Any], bytes]] = {
-    SetDataTxn: encode_set_data,
-    CreateTxn: encode_create,
+    r.SetDataTxn: encode_set_data,
+    r.CreateTxn: encode_create,
     tuple: encode_multi,
 }
 """The encoders for records that the general codec cannot encode, or not as fast."""
@@ -131,12 +115,12 @@ SHORT_WAYS: dict[type, Callable[[Any], bytes]] = {
 def decode_txn(data: bytes) -> LoggedTxn:
     """Decode a transaction. Raises JuteError for an unknown type or invalid bytes."""
     archive = InputArchive(data)
-    header = archive.read_record(TxnHeader)
+    header = archive.read_record(r.TxnHeader)
     if header.type not in TXN_RECORDS:
         raise JuteError(f"Unsupported Txn with type={header.type}")
     txn = _decode_body(archive, header.type)
     try:
-        return LoggedTxn(header, txn, archive.read_record(TxnDigest))
+        return LoggedTxn(header, txn, archive.read_record(r.TxnDigest))
     except JuteError:
         return LoggedTxn(header, txn, None)
 
@@ -152,11 +136,11 @@ def _decode_body(archive: InputArchive, type: int) -> Any:
             return None
         if type != OpCode.create:
             raise
-    old = archive.read_record(CreateTxnV0)
-    return CreateTxn(old.path, old.data, old.acl, old.ephemeral, -1)
+    old = archive.read_record(r.CreateTxnV0)
+    return r.CreateTxn(old.path, old.data, old.acl, old.ephemeral, -1)
 
 
-def _decode_part(part: Txn) -> Part:
+def _decode_part(part: r.Txn) -> Part:
     cls = SUB_TXN_RECORDS.get(part.type)
     if cls is None:
         raise JuteError(f"Invalid type of op: {part.type}")

@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.core.acl_text import acl_text, read_acl
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, Op, decode_request
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import MULTI_END, Frames, framed_request
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
@@ -29,23 +30,6 @@ from consensus_lab.zookeeper.wire.opcodes import (
     CreateMode,
     OpCode,
 )
-from consensus_lab.zookeeper.wire.records import (
-    AddWatchRequest,
-    AuthPacket,
-    Create2Response,
-    CreateRequest,
-    CreateResponse,
-    ErrorResponse,
-    ExistsResponse,
-    GetACLResponse,
-    GetChildrenResponse,
-    GetDataResponse,
-    MultiHeader,
-    SetACLRequest,
-    SetWatches,
-    WatcherEvent,
-)
-from consensus_lab.zookeeper.wire.records import Stat as StatRecord
 
 Numbers = Callable[[int], int]
 """The number of a session in the simulation, by its real id."""
@@ -91,17 +75,17 @@ def request_word(type: int, record: Any) -> Any:
             return m.Ping() if type == OpCode.ping else m.CloseSession()
         case tuple():
             return m.Multi(tuple(request_word(op.type, op.record) for op in record))
-        case CreateRequest(path, data, acl, flags):
+        case r.CreateRequest(path, data, acl, flags):
             return m.Create(
                 path or "", CreateMode(flags), data or b"", "" if acl == OPEN_ACL_UNSAFE else acl_text(acl or ())
             )
-        case SetACLRequest(path, acl, version):
+        case r.SetACLRequest(path, acl, version):
             return m.SetAcl(path or "", acl_text(acl or ()), version)
-        case AuthPacket(_, scheme, auth):
+        case r.AuthPacket(_, scheme, auth):
             return m.Auth(scheme or "", (auth or b"").decode())
-        case AddWatchRequest(path, mode):
+        case r.AddWatchRequest(path, mode):
             return m.AddWatch(path or "", AddWatchMode(mode))
-        case SetWatches():
+        case r.SetWatches():
             return m.SetWatches(*_values(record))
     for word, operation in ALIKE.items():
         if isinstance(record, REQUEST_RECORDS[operation]):
@@ -120,11 +104,11 @@ def request_record(word: Any) -> tuple[OpCode, Any]:
             return OpCode.multi, tuple(Op(*request_record(write)) for write in writes)
         case m.Create(path, mode, data, acl):
             type = OpCode.create_container if mode is CreateMode.CONTAINER else OpCode.create
-            return type, CreateRequest(path, data, _rights(acl), mode)
+            return type, r.CreateRequest(path, data, _rights(acl), mode)
         case m.SetAcl(path, acl, version):
-            return OpCode.set_acl, SetACLRequest(path, _rights(acl), version)
+            return OpCode.set_acl, r.SetACLRequest(path, _rights(acl), version)
         case m.Auth(scheme, credential):
-            return OpCode.auth, AuthPacket(0, scheme, credential.encode())
+            return OpCode.auth, r.AuthPacket(0, scheme, credential.encode())
     type = ALIKE[word.__class__]
     return type, REQUEST_RECORDS[type](*_values(word))
 
@@ -143,7 +127,7 @@ def frame_of_request(word: Any) -> tuple[OpCode, bytes]:
     if record is None:
         body = b""
     elif isinstance(record, tuple):
-        parts = [encode(MultiHeader(op.type, False, -1)) + encode(op.record) for op in record]
+        parts = [encode(r.MultiHeader(op.type, False, -1)) + encode(op.record) for op in record]
         body = b"".join([*parts, MULTI_END])
     else:
         body = encode(record)
@@ -159,7 +143,7 @@ def frames_in(data: bytes) -> Iterator[bytes]:
 
 
 def event_word(frame: bytes, zxid: int) -> Event:
-    event = decode(WatcherEvent, frame, 16)
+    event = decode(r.WatcherEvent, frame, 16)
     return Event(EVENT_TYPES[event.type], event.path, zxid)
 
 
@@ -176,16 +160,16 @@ def answer_word(type: OpCode, frame: bytes, zxid: int, number: Numbers, *, exact
 
     match type:
         case OpCode.create | OpCode.create_container:
-            return Reply(decode(CreateResponse, frame, 16).path, zxid)
+            return Reply(decode(r.CreateResponse, frame, 16).path, zxid)
         case OpCode.set_data | OpCode.exists | OpCode.set_acl:
-            return Reply(stat_word(decode(ExistsResponse, frame, 16).stat), zxid)
+            return Reply(stat_word(decode(r.ExistsResponse, frame, 16).stat), zxid)
         case OpCode.get_data:
-            got = decode(GetDataResponse, frame, 16)
+            got = decode(r.GetDataResponse, frame, 16)
             return Reply((got.data or b"", stat_word(got.stat)), zxid)
         case OpCode.get_children:
-            return Reply(tuple(sorted(decode(GetChildrenResponse, frame, 16).children)), zxid)
+            return Reply(tuple(sorted(decode(r.GetChildrenResponse, frame, 16).children)), zxid)
         case OpCode.get_acl:
-            rights = decode(GetACLResponse, frame, 16)
+            rights = decode(r.GetACLResponse, frame, 16)
             return Reply((acl_text(rights.acl or ()), stat_word(rights.stat)), zxid)
         case OpCode.multi:
             return Reply(tuple(_results(frame, stat_word)), zxid)
@@ -195,13 +179,13 @@ def answer_word(type: OpCode, frame: bytes, zxid: int, number: Numbers, *, exact
 def _results(frame: bytes, stat_word: Callable[[Any], Stat]) -> Iterator[Any]:
     """The result of each write of a multi: its answer, or the name of its error."""
     archive = InputArchive(frame, 16)
-    while not (header := archive.read_record(MultiHeader)).done:
+    while not (header := archive.read_record(r.MultiHeader)).done:
         if header.type == OpCode.error:
-            yield Code(archive.read_record(ErrorResponse).err).name
+            yield Code(archive.read_record(r.ErrorResponse).err).name
         elif header.type == OpCode.create:
             yield archive.read_ustring()
         elif header.type == OpCode.set_data:
-            yield stat_word(archive.read_record(StatRecord))
+            yield stat_word(archive.read_record(r.Stat))
         else:
             yield True
 
@@ -220,17 +204,17 @@ def frame_of_answer(type: OpCode, xid: int, answer: Reply | Refused) -> bytes:
 def _answer_body(type: OpCode, value: Any) -> bytes:
     match type:
         case OpCode.create | OpCode.sync:
-            return encode(CreateResponse(value))
+            return encode(r.CreateResponse(value))
         case OpCode.create_container:
-            return encode(Create2Response(value, _stat_record(Stat())))
+            return encode(r.Create2Response(value, _stat_record(Stat())))
         case OpCode.set_data | OpCode.exists | OpCode.set_acl:
             return encode(_stat_record(value))
         case OpCode.get_data:
-            return encode(GetDataResponse(value[0], _stat_record(value[1])))
+            return encode(r.GetDataResponse(value[0], _stat_record(value[1])))
         case OpCode.get_children:
-            return encode(GetChildrenResponse(value))
+            return encode(r.GetChildrenResponse(value))
         case OpCode.get_acl:
-            return encode(GetACLResponse(read_acl(value[0]), _stat_record(value[1])))
+            return encode(r.GetACLResponse(read_acl(value[0]), _stat_record(value[1])))
         case OpCode.multi:
             return b"".join([*map(_result, value), MULTI_END])
     return b""
@@ -239,22 +223,22 @@ def _answer_body(type: OpCode, value: Any) -> bytes:
 def _result(value: Any) -> bytes:
     """One part of a multi's answer: a path, a stat, True, or the name of an error."""
     if isinstance(value, Stat):
-        return encode(MultiHeader(OpCode.set_data, False, 0)) + encode(_stat_record(value))
+        return encode(r.MultiHeader(OpCode.set_data, False, 0)) + encode(_stat_record(value))
     if isinstance(value, str) and value.startswith("/"):
-        return encode(MultiHeader(OpCode.create, False, 0)) + encode(CreateResponse(value))
+        return encode(r.MultiHeader(OpCode.create, False, 0)) + encode(r.CreateResponse(value))
     if isinstance(value, str):
-        return encode(MultiHeader(OpCode.error, False, Code[value])) + encode(ErrorResponse(Code[value]))
-    return encode(MultiHeader(OpCode.delete, False, 0))
+        return encode(r.MultiHeader(OpCode.error, False, Code[value])) + encode(r.ErrorResponse(Code[value]))
+    return encode(r.MultiHeader(OpCode.delete, False, 0))
 
 
-def _stat_record(stat: Stat) -> StatRecord:
+def _stat_record(stat: Stat) -> r.Stat:
     """Times are not simulated: each is 0."""
     zxids = stat.czxid, stat.mzxid
     versions = stat.version, stat.cversion, stat.aversion
-    return StatRecord(*zxids, 0, 0, *versions, stat.owner, stat.length, stat.children, stat.pzxid)
+    return r.Stat(*zxids, 0, 0, *versions, stat.owner, stat.length, stat.children, stat.pzxid)
 
 
 def frame_of_event(event: Event) -> bytes:
     """A watch event."""
-    body = encode(WatcherEvent(EVENT_NUMBERS[event.type], SYNC_CONNECTED, event.path))
+    body = encode(r.WatcherEvent(EVENT_NUMBERS[event.type], SYNC_CONNECTED, event.path))
     return REPLY.pack(16 + len(body), NOTIFICATION_XID, event.zxid, 0) + body

@@ -17,35 +17,12 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import Op, decode_request
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 from consensus_lab.zookeeper.wire.framing import MULTI_END
 from consensus_lab.zookeeper.wire.jute import JuteError, encode
 from consensus_lab.zookeeper.wire.opcodes import PING_XID, AddWatchMode, EventType, OpCode, Perms, WatcherType
 from consensus_lab.zookeeper.wire.paths import ROOT
-from consensus_lab.zookeeper.wire.records import (
-    ACL,
-    AddWatchRequest,
-    CheckWatchesRequest,
-    ClientInfo,
-    ErrorResponse,
-    ExistsRequest,
-    GetACLRequest,
-    GetAllChildrenNumberRequest,
-    GetAllChildrenNumberResponse,
-    GetChildren2Request,
-    GetChildrenRequest,
-    GetDataRequest,
-    GetEphemeralsRequest,
-    GetEphemeralsResponse,
-    Id,
-    MultiHeader,
-    RemoveWatchesRequest,
-    SetWatches,
-    SetWatches2,
-    SyncRequest,
-    SyncResponse,
-    WhoAmIResponse,
-)
 
 
 class Reads:
@@ -72,7 +49,7 @@ class Reads:
 
     # -- nodes -------------------------------------------------------------------------------------------------------
 
-    def exists(self, connection: Connection, asked: ExistsRequest) -> bytes:
+    def exists(self, connection: Connection, asked: r.ExistsRequest) -> bytes:
         """Return the Stat. A missing node needs no permission, and may be watched."""
         if "\0" in asked.path:
             raise KeeperError(Code.BADARGUMENTS)
@@ -85,24 +62,24 @@ class Reads:
             raise KeeperError(Code.NONODE)
         return node.encoded_stat()
 
-    def get_data(self, connection: Connection, asked: GetDataRequest) -> bytes:
+    def get_data(self, connection: Connection, asked: r.GetDataRequest) -> bytes:
         node = self._readable(connection, asked.path)
         if asked.watch:
             self._tree.watch_data(asked.path, connection)
         return node.encoded_reply()
 
-    def get_children(self, connection: Connection, asked: GetChildrenRequest) -> bytes:
+    def get_children(self, connection: Connection, asked: r.GetChildrenRequest) -> bytes:
         return self._children(connection, asked.path, asked.watch).encoded_listing()
 
-    def get_children2(self, connection: Connection, asked: GetChildren2Request) -> bytes:
+    def get_children2(self, connection: Connection, asked: r.GetChildren2Request) -> bytes:
         node = self._children(connection, asked.path, asked.watch)
         return node.encoded_listing() + node.encoded_stat()
 
-    def get_all_children_number(self, connection: Connection, asked: GetAllChildrenNumberRequest) -> bytes:
+    def get_all_children_number(self, connection: Connection, asked: r.GetAllChildrenNumberRequest) -> bytes:
         self._readable(connection, asked.path)
-        return encode(GetAllChildrenNumberResponse(self._tree.descendants(asked.path)))
+        return encode(r.GetAllChildrenNumberResponse(self._tree.descendants(asked.path)))
 
-    def get_acl(self, connection: Connection, asked: GetACLRequest) -> bytes:
+    def get_acl(self, connection: Connection, asked: r.GetACLRequest) -> bytes:
         """Return the ACL. For clients that may not change it, digests are shortened to the user."""
         node = self._tree.nodes.get(asked.path)
         if node is None:
@@ -110,10 +87,10 @@ class Reads:
         self._demand(connection, node, Perms.READ | Perms.ADMIN)
         acl = self._tree.acls[node.acl]
         if not self._authority.allows(acl, Perms.ADMIN, connection.ids):
-            acl = tuple(ACL(entry.perms, _without_secret(entry.id)) for entry in acl)
+            acl = tuple(r.ACL(entry.perms, _without_secret(entry.id)) for entry in acl)
         return len(acl).to_bytes(4, "big") + b"".join(map(encode, acl)) + node.encoded_stat()
 
-    def get_ephemerals(self, connection: Connection, asked: GetEphemeralsRequest) -> bytes:
+    def get_ephemerals(self, connection: Connection, asked: r.GetEphemeralsRequest) -> bytes:
         """List ephemeral nodes of this session.
 
         null, "" and "/" mean all; any other prefix is compared as plain text.
@@ -122,7 +99,7 @@ class Reads:
         if prefix.strip() in ("", ROOT):
             prefix = ""
         paths = self._tree.ephemerals.get(connection.session_id, ())
-        return encode(GetEphemeralsResponse(tuple(path for path in paths if path.startswith(prefix))))
+        return encode(r.GetEphemeralsResponse(tuple(path for path in paths if path.startswith(prefix))))
 
     def multi_read(self, connection: Connection, ops: tuple[Op, ...]) -> bytes:
         """Answer each operation separately: a failure does not stop the others."""
@@ -133,13 +110,13 @@ class Reads:
                 body = WAYS[op.type](self, connection, op.record)
             except KeeperError as refusal:
                 type, error = OpCode.error, refusal.code
-                body = encode(ErrorResponse(error))
-            results.append(encode(MultiHeader(type, False, error)) + body)
+                body = encode(r.ErrorResponse(error))
+            results.append(encode(r.MultiHeader(type, False, error)) + body)
         return b"".join(results) + MULTI_END
 
     # -- watches -----------------------------------------------------------------------------------------------------
 
-    def set_watches(self, connection: Connection, asked: SetWatches | SetWatches2) -> bytes:
+    def set_watches(self, connection: Connection, asked: r.SetWatches | r.SetWatches2) -> bytes:
         """Restore the watches of a client that has reconnected.
 
         It sends the last zxid that it knows. It gets an event for each later change; all other watches are set again.
@@ -154,7 +131,7 @@ class Reads:
             node = self._tree.nodes.get(path)
             changed = EventType.NodeChildrenChanged if node and node.pzxid > asked.relative_zxid else None
             self._watch_again(watch_children, connection, path, changed if node else EventType.NodeDeleted)
-        if isinstance(asked, SetWatches2):
+        if isinstance(asked, r.SetWatches2):
             for path in asked.persistent_watches:
                 self._watch(connection, path, Mode.PERSISTENT)
             for path in asked.persistent_recursive_watches:
@@ -170,13 +147,13 @@ class Reads:
         else:
             connection.notify(missed, path, -1, None)
 
-    def add_watch(self, connection: Connection, asked: AddWatchRequest) -> bytes:
+    def add_watch(self, connection: Connection, asked: r.AddWatchRequest) -> bytes:
         if asked.mode not in set(AddWatchMode):
             raise JuteError(f"unknown watch mode {asked.mode}")
         persistent = asked.mode == AddWatchMode.PERSISTENT
         if asked.path is not None:  # null is not an error, but there is nothing to watch
             self._watch(connection, asked.path, Mode.PERSISTENT if persistent else Mode.RECURSIVE)
-        return encode(ErrorResponse(Code.OK))
+        return encode(r.ErrorResponse(Code.OK))
 
     def _watch(self, connection: Connection, path: str, mode: Mode) -> None:
         """Add a persistent watch.
@@ -187,13 +164,13 @@ class Reads:
         if mode is Mode.PERSISTENT:
             self._tree.child_watches.add(path, connection, mode)
 
-    def check_watches(self, connection: Connection, asked: CheckWatchesRequest) -> bytes:
+    def check_watches(self, connection: Connection, asked: r.CheckWatchesRequest) -> bytes:
         path, meant = asked.path, self._meant(asked.type)
         if path is None or not any(watches.watching(path, connection, mode) for watches, mode in meant):
             raise KeeperError(Code.NOWATCHER)
         return b""
 
-    def remove_watches(self, connection: Connection, asked: RemoveWatchesRequest) -> bytes:
+    def remove_watches(self, connection: Connection, asked: r.RemoveWatchesRequest) -> bytes:
         path, meant = asked.path, self._meant(asked.type)
         removed = [watches.remove(path, connection, mode) for watches, mode in meant if path is not None]
         if True not in removed:
@@ -221,14 +198,14 @@ class Reads:
     def ping(self, connection: Connection, asked: None) -> bytes:
         return b""
 
-    def sync(self, connection: Connection, asked: SyncRequest) -> bytes:
+    def sync(self, connection: Connection, asked: r.SyncRequest) -> bytes:
         """Answer at once: a standalone server has no leader to catch up with. The path need not exist."""
-        return encode(SyncResponse(asked.path))
+        return encode(r.SyncResponse(asked.path))
 
     def who_am_i(self, connection: Connection, asked: None) -> bytes:
         providers = self._settings.providers
-        infos = tuple(ClientInfo(id.scheme or "", user_of(id, providers)) for id in connection.ids)
-        return encode(WhoAmIResponse(infos))
+        infos = tuple(r.ClientInfo(id.scheme or "", user_of(id, providers)) for id in connection.ids)
+        return encode(r.WhoAmIResponse(infos))
 
     def _children(self, connection: Connection, path: str, watch: bool) -> DataNode:
         node = self._readable(connection, path)
@@ -247,10 +224,10 @@ class Reads:
         self._authority.demand(self._tree.acls[node.acl], perms, connection.ids)
 
 
-def _without_secret(id: Id) -> Id:
+def _without_secret(id: r.Id) -> r.Id:
     if id.scheme != "digest" or ":" not in (id.id or ""):
         return id
-    return Id(id.scheme, f"{(id.id or '').partition(':')[0]}:x")
+    return r.Id(id.scheme, f"{(id.id or '').partition(':')[0]}:x")
 
 
 WITHOUT_RECORD = frozenset({OpCode.ping, OpCode.who_am_i})

@@ -10,23 +10,10 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.acl_text import acl_text
 from consensus_lab.zookeeper.core.txns import LoggedTxn
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from consensus_lab.zookeeper.wire.records import (
-    ACL,
-    CheckVersionTxn,
-    CloseSessionTxn,
-    CreateContainerTxn,
-    CreateSessionTxn,
-    CreateTTLTxn,
-    CreateTxn,
-    CreateTxnV0,
-    DeleteTxn,
-    ErrorTxn,
-    SetACLTxn,
-    SetDataTxn,
-)
 
 MOST_SHOWN = 60
 """The number of bytes of a node's data that are shown."""
@@ -60,18 +47,18 @@ def transaction(logged: LoggedTxn) -> str:
 def deed(txn: Any, type: int) -> str:
     """Describe what a transaction does."""
     match txn:
-        case CreateTxn() | CreateTxnV0():
+        case r.CreateTxn() | r.CreateTxnV0():
             created = "creates the ephemeral node {node}" if txn.ephemeral else "creates the node {node}"
             return tr(created, node=_new(txn))
-        case CreateContainerTxn():
+        case r.CreateContainerTxn():
             return tr("creates the container {node}", node=_new(txn))
-        case CreateTTLTxn():
+        case r.CreateTTLTxn():
             return tr("creates a node that lives for {ttl} ms, {node}", ttl=txn.ttl, node=_new(txn))
-        case DeleteTxn(path):
+        case r.DeleteTxn(path):
             return tr("deletes {path}", path=path)
-        case SetDataTxn(path, data, version):
+        case r.SetDataTxn(path, data, version):
             return tr("writes {data} into {path}, now version {version}", data=quoted(data), path=path, version=version)
-        case SetACLTxn(path, acl, version):
+        case r.SetACLTxn(path, acl, version):
             return tr(
                 "sets the ACL of {path} to {acl}, now ACL version {version}",
                 path=path,
@@ -87,14 +74,14 @@ def _new(txn: Any) -> str:
 
 def _other_deed(txn: Any, type: int) -> str:
     match txn:
-        case CheckVersionTxn(path, version):
+        case r.CheckVersionTxn(path, version):
             before = version - 1  # the log holds the next version
             return tr("checks that {path} has version {version}", path=path, version=before)
-        case ErrorTxn(error):
+        case r.ErrorTxn(error):
             return tr("was refused: {error}", error=error_name(error))
-        case CreateSessionTxn(timeout):
+        case r.CreateSessionTxn(timeout):
             return tr("begins, with a timeout of {timeout} ms", timeout=timeout)
-        case CloseSessionTxn(paths):
+        case r.CloseSessionTxn(paths):
             return tr("ends, which deletes {paths}", paths=", ".join(paths) or tr("no nodes"))
         case tuple():
             return tr("; ").join(deed(part.txn, part.type) for part in txn) or tr("does nothing")
@@ -110,7 +97,7 @@ def quoted(data: bytes | None) -> str:
     return f"{text!r}{more}"
 
 
-def rights(acl: Sequence[ACL] | None) -> str:
+def rights(acl: Sequence[r.ACL] | None) -> str:
     """The ACL of a node, or nothing if everybody may do everything."""
     return "" if acl is None or tuple(acl) == OPEN_ACL_UNSAFE else tr(", for {acl}", acl=acl_text(acl))
 

@@ -14,15 +14,8 @@ from consensus_lab.kernel.invariant import View
 from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, remembered, tone_number
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.zab.messages import State, Txn
+from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode
-from consensus_lab.zookeeper.wire.records import (
-    CreateContainerTxn,
-    CreateTTLTxn,
-    CreateTxn,
-    CreateTxnV0,
-    DeleteTxn,
-    SetDataTxn,
-)
 
 MOST_ZNODES = 8
 """The board shows the znodes that were written last, up to this number, and their parents."""
@@ -44,11 +37,11 @@ class Znode(NamedTuple):
 def changes_of(txn: Any, type: int) -> Iterator[Change]:
     """What a transaction does to the tree."""
     match txn:
-        case CreateTxn() | CreateTxnV0() | CreateContainerTxn() | CreateTTLTxn():
+        case r.CreateTxn() | r.CreateTxnV0() | r.CreateContainerTxn() | r.CreateTTLTxn():
             yield "ephemeral" if getattr(txn, "ephemeral", False) else "create", txn.path, short(txn.data), 0
-        case SetDataTxn(path, data, version):
+        case r.SetDataTxn(path, data, version):
             yield "set", path, short(data), version
-        case DeleteTxn(path):
+        case r.DeleteTxn(path):
             yield "delete", path, "", 0
         case _ if type == OpCode.close_session:
             yield "close", "", "", 0
