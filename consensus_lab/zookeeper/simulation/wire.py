@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import MULTI_END, Frames, framed_request
+from consensus_lab.zookeeper.wire.framing import LENGTH, MULTI_END, framed_request
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
 from consensus_lab.zookeeper.wire.opcodes import (
     AUTH_XID,
@@ -139,7 +139,11 @@ def frame_of_request(word: Any) -> tuple[OpCode, bytes]:
 
 def frames_in(data: bytes) -> Iterator[bytes]:
     """The frames that one side has written, without their lengths."""
-    return Frames(len(data)).feed(data)
+    at = 0
+    while at < len(data):
+        end = at + LENGTH.size + LENGTH.unpack_from(data, at)[0]
+        yield data[at + LENGTH.size : end]
+        at = end
 
 
 def event_word(frame: bytes, zxid: int) -> Event:
