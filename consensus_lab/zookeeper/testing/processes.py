@@ -64,7 +64,8 @@ class Processes:
     def hire_janitor(self) -> None:
         nowhere = subprocess.DEVNULL  # whoever reads this process's output must not have to wait for the janitor
         command = [sys.executable, "-I", "-S", str(HERE / "janitor.py"), str(self.folder)]
-        self._janitor = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=nowhere, stderr=nowhere, **OWN_GROUP)
+        apart = OWN_GROUP if sys.platform == "win32" else {"start_new_session": True}  # it must outlive all others
+        self._janitor = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=nowhere, stderr=nowhere, **apart)
 
     def start_afresh(self) -> None:
         """End the servers if they run, and start them without data. Does not wait for them."""

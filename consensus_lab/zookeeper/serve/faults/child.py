@@ -25,7 +25,7 @@ END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
 OWN_GROUP: dict[str, Any] = {"process_group": 0}
 """For `Popen`: neither Ctrl-C in a terminal nor the end of its parent's group shall reach the process."""
 if sys.platform == "win32":
-    OWN_GROUP = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+    OWN_GROUP = {"creationflags": getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)}  # a simulated Windows lacks it
 
 
 class Down(RuntimeError):
