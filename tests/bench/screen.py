@@ -227,7 +227,7 @@ def show(trace: Path) -> None:
 
     record = read(trace.read_text(encoding="utf-8"))
     session = of_record(record, toy(), words=vocabulary(sys.modules[toy.__module__]), name=trace.name)
-    SteppingApp(session, loaded=gc.freeze).run()
+    SteppingApp(session, when_read=gc.freeze).run()
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import yaml
 
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.front_matter import told_by
+from consensus_lab.site.front_matter import metadata_of
 from consensus_lab.site.generators import pages_in
 from consensus_lab.site.handouts import handout_pages, number_of, with_menu
 from consensus_lab.site.page_frame import lessons_of
@@ -19,7 +19,7 @@ PROTOCOLS = {"two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "
 @cache
 def fronts() -> dict[str, dict]:
     texts = {page.name: page.read_text("utf-8") for page in (SOURCES / "pages").glob("*.md")} | handout_pages()
-    return {file.removesuffix(".md"): told_by(text) for file, text in texts.items()}
+    return {file.removesuffix(".md"): metadata_of(text) for file, text in texts.items()}
 
 
 @cache

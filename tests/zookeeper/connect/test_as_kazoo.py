@@ -365,7 +365,7 @@ def test_kazoos_own_retry_cannot_repeat_a_call_that_is_awaited(stage: Stage) -> 
 def test_a_simulated_client_stays_strict() -> None:
     async def watcher(event: object) -> None: ...
 
-    zk = InMemory(0).zk
+    zk = InMemory().zk
     with pytest.raises(ValueError, match="one is written /lock"):
         zk.get("lock")
     with pytest.raises(TypeError, match="await a Watcher"):
