@@ -25,6 +25,8 @@ from hypothesis.internal.constants_ast import Constants
 QUICK = 1.0
 """Seconds of processor time above which a test is reported as too slow for `make test`."""
 SOAKED = {"first_seed", "amount"}
+FIRST = ("tests/site/test_access.py", "tests/grading/test_lessons.py")
+"""These files begin a run. One builds the site, for which later tests would wait idle, and the other takes longest."""
 
 running_a_quick_test = False
 
@@ -74,7 +76,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     else:
         wanted = {item for item in items if not item.get_closest_marker("soak")} - set(outside_the_samples(items))
     config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
-    items[:] = [item for item in items if item in wanted]
+    items[:] = sorted((item for item in items if item in wanted), key=lambda item: not item.nodeid.startswith(FIRST))
     if not config.getoption("--soak"):
         for test in {item.function for item in items if hasattr(item.function, "hypothesis")}:
             play_a_sample(test)
