@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.fuzz.storms import FailedRun
-from consensus_lab.grading.fast_runs import NotJudged, Recorded, failing_crash, failing_seed
+from consensus_lab.grading.fast_runs import NeedsSimulator, Recorded, failing_crash, failing_seed
 from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, Refuted, rule_that_raised
 from consensus_lab.grading.first_failure import in_its_story
 from consensus_lab.grading.judged import tally
@@ -221,7 +221,7 @@ def storm(
         how = tr("Seed {seed} of 1 to {seeds}, with random faults:", seed=seed, seeds=seeds)
         return Run(cast, Seeded(seed, conditions), how)
 
-    with suppress(NotJudged):
+    with suppress(NeedsSimulator):
         found = failing_seed(cast, conditions, claims, numbers, PATIENCE, steps)
         if found is not None:
             run(found.seed).refuted_again(found, claims).refute()
@@ -237,7 +237,7 @@ def crash_at_every_point(cast: Cast, *, seed: int = 1, eventually: Iterable[Inva
     __tracebackhide__ = True
     picker, claims = Seeded(seed, REPAIRED), tuple(eventually)
     calm = Run(cast, picker, tr("Seed {seed}, with no fault at all:", seed=seed))
-    with suppress(NotJudged):
+    with suppress(NeedsSimulator):
         found = failing_crash(cast, REPAIRED, claims, seed, PATIENCE, MOST_STEPS)
         if found is not None:
             crash = found.crash
@@ -299,7 +299,7 @@ class Run:
     def refuted_again(self, failed: FailedRun, eventually: Sequence[Invariant]) -> Finding:
         """A failure that the fuzzer's engine has found, as this run shows it in a `World`.
 
-        Raises NotJudged if it does not fail there.
+        Raises NeedsSimulator if it does not fail there.
         """
         if failed.is_endless:  # its last choice would take as long again
             finding = self._finding(tuple(steps_of(World.of(self.cast), Recorded(failed.picks[:-1]))))
@@ -313,7 +313,7 @@ class Run:
         except Impossible:
             found = None
         if found is None:
-            raise NotJudged
+            raise NeedsSimulator
         return found
 
     def _finding(self, steps: Sequence[WorldStep]) -> Finding:

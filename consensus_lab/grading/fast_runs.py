@@ -33,7 +33,7 @@ MOST_STEPS_PLAYED = 10_000
 """Steps that are played to shorten a run that fails: half a second, also for the long runs of ZAB."""
 
 
-class NotJudged(Exception):
+class NeedsSimulator(Exception):
     """The simulator must play these runs."""
 
 
@@ -85,14 +85,14 @@ def _judged(cast: Cast, search: Callable[[], FailedRun | None]) -> FailedRun | N
     """The result of a search. What the rules print is kept from the screen: the report has the output of one run."""
     kinds = set(map(type, cast.processes.values()))
     if watcher.get() is not None or any("now" in names_used_by(kind) for kind in kinds):
-        raise NotJudged
+        raise NeedsSimulator
     try:
         with Printed(lambda: 0):
             return search()
     except TimeLimit:
         raise
     except Exception as error:  # a student's class can hold anything
-        raise NotJudged from error
+        raise NeedsSimulator from error
 
 
 def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRun:
@@ -109,6 +109,6 @@ def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRu
         return failed
     run = failing_prefix(player.exactly(failed.picks), fails)
     if not fails(run):
-        raise NotJudged
+        raise NeedsSimulator
     run = failing_prefix(Shortener(player, run, fails, MOST_STEPS_PLAYED).shorten(), fails)
     return failed._replace(picks=tuple(move.pick for move in run))

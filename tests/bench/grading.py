@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 from consensus_lab.cli.learn_session import PAUSE, LearnSession
 from consensus_lab.grading import exercise_checks
-from consensus_lab.grading.fast_runs import NotJudged
+from consensus_lab.grading.fast_runs import NeedsSimulator
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.warm_process import warm_start
@@ -79,6 +79,6 @@ def main() -> None:
     for name, cast in STORMS.items():
         storm = partial(exercise_checks.storm, cast(), seeds=500)
         fast = seconds(storm)
-        with patch.object(exercise_checks, "failing_seed", side_effect=NotJudged):
+        with patch.object(exercise_checks, "failing_seed", side_effect=NeedsSimulator):
             slow = seconds(storm)
         print(f"storm of {name}: {slow:.2f} s in the simulator, {fast:.2f} s on the fuzzer's engine: {slow / fast:.1f}")
