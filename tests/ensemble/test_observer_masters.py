@@ -33,7 +33,7 @@ def outlive(port: int, timeout: int) -> None:
         until(lambda: other.exists("/silent") is None)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("aaoO")
 @pytest.mark.parametrize("kinds", ["oooO", "oooA", "aaoO"])
 def test_an_observer_follows_a_follower(tmp_path: Path, kinds: str) -> None:
     need(kinds)

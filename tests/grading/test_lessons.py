@@ -65,6 +65,7 @@ def shipped(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return book, grade(book)
 
 
+@pytest.mark.sample(every=3)  # `lesson check`, below, sees each lesson as shipped
 def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbook, Report]):
     book, report = shipped
     assert (report.status, report.score) == ("fail", 0.0)
@@ -77,6 +78,7 @@ def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbo
             assert result.message.partition("\n")[0].endswith("?")
 
 
+@pytest.mark.sample(every=3)
 def test_every_failure_names_its_script_or_seed_and_the_command_that_shows_it(shipped: tuple[Workbook, Report]):
     for result in shipped[1].results:
         if re.search(r"^  The case that was tried: \S", result.message, re.MULTILINE):
@@ -118,15 +120,14 @@ def invoke(*arguments: str) -> Invoked:
 # -- wrong answers -----------------------------------------------------------------------------------------------------
 
 
-COSTLY = ("03", "04", "05", "06", "08", "11", "12", "13", "14", "16")
-"""Of these lessons CI tries the wrong answers to the second exercise, and `make soak` tries all."""
-
-
 @LESSONS
 def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount):
-    """The solution passes. Each wrong answer is refuted, or listed in equivalent.md with the reason."""
+    """The solution passes. Each wrong answer is refuted, or listed in equivalent.md with the reason.
+
+    CI tries the wrong answers to the second exercise, and `make soak` those to all.
+    """
     names = [exercise.name for exercise in lesson.exercises]
-    only = names[1] if lesson.name.startswith(COSTLY) and amount(1, soak=len(names)) == 1 else ""
+    only = names[1] if amount(1, soak=len(names)) == 1 else ""
     report = check_lesson(lesson, only=only, workers=2)
     assert report.problems == []
     assert [f"{answer.exercise} accepts this: {answer.what}" for answer in report.accepted] == []

@@ -26,6 +26,7 @@ def invoke(words: str, tests: str) -> Result:
     return CliRunner().invoke(main, [*words.split(), tests])
 
 
+@pytest.mark.sample("hidden[1]")
 @pytest.mark.parametrize(
     ("name", "encoding"), [("hidden tests.v2.py", "utf-8"), ("HIDDEN.PY", "utf-16"), ("hidden[1].py.txt", "gbk")]
 )

@@ -165,6 +165,7 @@ async def test_scenarios_are_searched_by_their_titles() -> None:
 
 
 @pytest.mark.long
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("key", ["question_mark", "ctrl+p"])
 @on_screen
 async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> None:
