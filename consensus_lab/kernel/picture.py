@@ -25,7 +25,7 @@ from consensus_lab.kernel.message import Address
 from consensus_lab.language.sentences import tr
 
 if TYPE_CHECKING:
-    from consensus_lab.kernel.invariant import View
+    from consensus_lab.kernel.invariant import Decision, View
     from consensus_lab.kernel.process import Process
 
 Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet", "pink"]
@@ -170,6 +170,20 @@ class Event(NamedTuple):
     before: View
     after: View
     phase: str = ""  # the name of the phase, if the round is one
+
+    @property
+    def messages(self) -> list[Any]:
+        """All messages of the round that are of the class of `message`."""
+        return [each.message for each in self.deliveries if type(each.message) is type(self.message)]
+
+    @property
+    def decisions(self) -> list[Decision]:
+        """The decisions that are new in this round."""
+        return list(self.after.decisions)[len(self.before.decisions) :]
+
+    def tr(self, sentence: str, /, **values: object) -> str:
+        """Like `tr`. Unless they are given, ``{senders}`` are the senders of the round and ``{who}`` its receivers."""
+        return tr(sentence, **{"senders": self.senders, "who": self.receivers, **values})
 
 
 def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:

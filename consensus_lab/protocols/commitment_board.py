@@ -85,12 +85,12 @@ def word_for(verdict: Any) -> str:
 
 def say(event: Event, happened: str | None) -> str | None:
     """What has happened, and who has decided in that round. The messages of all commit protocols are described here."""
-    senders, who = event.senders, event.receivers
+    who = event.receivers
     match event.message:
         case Begin(tx):
-            happened = tr("A client asks {who} to commit the transaction {tx}", who=who, tx=tx)
+            happened = event.tr("A client asks {who} to commit the transaction {tx}", tx=tx)
         case Commit() | Abort():
-            text = tr("{senders} {senders:tells|tell} {who} the decision", senders=senders, who=who)
+            text = event.tr("{senders} {senders:tells|tell} {who} the decision")
             happened = text if _deciders(event) else tr("{text}: {verdict}", text=text, verdict=word_for(event.message))
     if happened is None:
         return None
@@ -103,8 +103,8 @@ def say(event: Event, happened: str | None) -> str | None:
     )
     if list(deciders.values()) == [who] and who[0] in happened:
         if "commit" in deciders:
-            return tr("{happened}, and {who:it commits|they commit}.", happened=happened, who=who)
-        return tr("{happened}, and {who:it aborts|they abort}.", happened=happened, who=who)
+            return event.tr("{happened}, and {who:it commits|they commit}.", happened=happened)
+        return event.tr("{happened}, and {who:it aborts|they abort}.", happened=happened)
     return tr("{happened}. {results}.", happened=happened, results=Names(results))
 
 
@@ -123,16 +123,16 @@ def of_both(event: Event, m: Any) -> str | None:
         case m.Yes() | m.No():
             return _votes_in(event, m.Yes, m.No)
         case m.Ack():
-            return tr("{senders} {senders:acknowledges|acknowledge} the decision", senders=senders)
+            return event.tr("{senders} {senders:acknowledges|acknowledge} the decision")
         case m.DecisionRequest() if set(senders) == set(who):
-            return tr("{senders} ask each other for the decision", senders=senders)
+            return event.tr("{senders} ask each other for the decision")
         case m.DecisionRequest():
-            return tr("{senders} {senders:asks|ask} {who} for the decision", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} {who} for the decision")
     waits = {
-        m.VotesOverdue: tr("{who} {who:has|have} waited too long for a vote", who=who),
-        m.AcksOverdue: tr("{who} misses an acknowledgement, and sends the decision again", who=who),
-        m.RequestOverdue: tr("{who} {who:has|have} waited too long to be asked", who=who),
-        m.DecisionOverdue: tr("{who} {who:has|have} waited too long, and {who:asks|ask} for the decision", who=who),
+        m.VotesOverdue: event.tr("{who} {who:has|have} waited too long for a vote"),
+        m.AcksOverdue: event.tr("{who} misses an acknowledgement, and sends the decision again"),
+        m.RequestOverdue: event.tr("{who} {who:has|have} waited too long to be asked"),
+        m.DecisionOverdue: event.tr("{who} {who:has|have} waited too long, and {who:asks|ask} for the decision"),
     }
     return waits.get(type(event.message))
 

@@ -205,7 +205,7 @@ def _said(call: ast.Call, constants: dict[str, ast.expr]) -> Iterator[str]:
     """The sentences in one call. A variable has none: they are found where it gets its value."""
     match call:
         case ast.Call(
-            ast.Name("tr") | ast.Attribute(ast.Name("trial"), "given" | "step" | "fail"), [said, *_]
+            ast.Name("tr") | ast.Attribute(ast.Name("event" | "trial"), "tr" | "given" | "step" | "fail"), [said, *_]
         ) | ast.Call(ast.Attribute(ast.Name("trial"), "require"), [_, said, *_]):
             match constants.get(said.id) if isinstance(said, ast.Name) else said:
                 case ast.Constant(str(text)):

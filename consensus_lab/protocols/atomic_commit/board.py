@@ -32,5 +32,5 @@ def board(view: View) -> Board:
 def say(event: Event) -> str | None:
     """The protocol's own rounds get the general sentences."""
     if isinstance(event.message, Begin):
-        return tr("A client asks {who} to commit the transaction.", who=event.receivers)
+        return event.tr("A client asks {who} to commit the transaction.")
     return None

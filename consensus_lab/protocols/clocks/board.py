@@ -60,13 +60,12 @@ def say(event: Event) -> str | None:
     who = event.receivers
     match event.message:
         case Deposit(amount) if len(who) == 1:
-            return tr("A client asks {who} to add {amount}.", who=who, amount=amount)
+            return event.tr("A client asks {who} to add {amount}.", amount=amount)
         case Double() if len(who) == 1:
-            return tr("A client asks {who} to double the balance.", who=who)
+            return event.tr("A client asks {who} to double the balance.")
         case Stamped(time, origin, command):
-            return tr(
+            return event.tr(
                 "{who} {who:receives|receive} the command {command}, which {origin} sent at time {time}.",
-                who=who,
                 command=_short(command),
                 origin=origin,
                 time=time,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from consensus_lab.kernel import Address, View
+from consensus_lab.kernel import View
 from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, remembered, tone_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.copies.messages import (
@@ -59,49 +59,45 @@ def say(event: Event) -> str | None:
 
 
 def _of_clients(event: Event) -> str | None:
-    who, answered = event.receivers, _answered(event)
+    who = event.receivers
+    answered = [node for node, _ in event.decisions]
     match event.message:
         case Write() | Read() if answered and isinstance(dict(event.after.decisions)[answered[0]], Unavailable):
-            return tr("Another client asks {who}, which is busy and turns it away.", who=who)
+            return event.tr("Another client asks {who}, which is busy and turns it away.")
         case Write(value) if len(who) == 1:
-            return tr(
+            return event.tr(
                 "A client writes {value} at {who}, and gets its answer at once."
                 if answered
                 else "A client writes {value} at {who}.",
                 value=value,
-                who=who,
             )
         case Write():
             return tr("Two clients write at the same time, one at each copy.")
         case Read():
-            return tr(
-                "A client reads at {who}, and gets its answer at once." if answered else "A client reads at {who}.",
-                who=who,
+            return event.tr(
+                "A client reads at {who}, and gets its answer at once." if answered else "A client reads at {who}."
             )
     return None
 
 
 def _of_copies(event: Event) -> str | None:
-    who, other, answered = event.receivers, event.senders, _answered(event)
+    who = event.receivers
+    other, answered = event.senders, bool(event.decisions)
     match event.message:
         case Put(version) if len(who) == 1:
-            return tr("{other} sends {value} to {who}.", other=other, value=version.value, who=who)
+            return event.tr("{other} sends {value} to {who}.", other=other, value=version.value)
         case Put():
             return tr("The copies send each other their values, and each keeps the newer one.")
         case Kept() if answered:
-            return tr("{other} confirms the write, and {who} answers its client.", other=other, who=who)
+            return event.tr("{other} confirms the write, and {who} answers its client.", other=other)
         case Kept():
             return tr("{other} {other:confirms|confirm} the write.", other=other)
         case Get():
-            return tr("{other} {other:asks|ask} {who} for the newest value.", other=other, who=who)
+            return event.tr("{other} {other:asks|ask} {who} for the newest value.", other=other)
         case Have() if answered:
-            return tr("{other} tells its value, and {who} answers its client.", other=other, who=who)
+            return event.tr("{other} tells its value, and {who} answers its client.", other=other)
         case OtherOverdue() if answered:
-            return tr("{who} {who:has|have} waited in vain, and {who:gives|give} up.", who=who)
+            return event.tr("{who} {who:has|have} waited in vain, and {who:gives|give} up.")
         case OtherOverdue():
-            return tr("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.", who=who)
+            return event.tr("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
     return None
-
-
-def _answered(event: Event) -> list[Address]:
-    return [node for node, _ in list(event.after.decisions)[len(event.before.decisions) :]]

@@ -74,33 +74,25 @@ def _voting(event: Event) -> str | None:
 
 
 def _hearing(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
+    who = event.receivers
     heard = [each.message for each in event.deliveries if isinstance(each.message, m.Notification)]
     match event.message:
         case m.Notification(_, vote, _) if all(each.state is not State.LOOKING and each.vote == vote for each in heard):
-            return tr(
-                "{senders} {senders:tells|tell} {who} that {leader} leads.",
-                senders=senders,
-                who=who,
-                leader=vote.candidate,
-            )
+            return event.tr("{senders} {senders:tells|tell} {who} that {leader} leads.", leader=vote.candidate)
         case m.Notification() if not those(
             event, lambda _, new: new.state is State.LOOKING and m.address_of(new.sid) in who
         ):
-            return tr(
-                "{senders:The vote|The votes} of {senders} {senders:reaches|reach} {who}, whose election is over.",
-                senders=senders,
-                who=who,
+            return event.tr(
+                "{senders:The vote|The votes} of {senders} {senders:reaches|reach} {who}, whose election is over."
             )
         case m.Notification():
-            return tr("{who} {who:hears|hear} from {senders}, and no vote changes.", who=who, senders=senders)
+            return event.tr("{who} {who:hears|hear} from {senders}, and no vote changes.")
         case m.NotificationTimeout():
-            return tr("{who} {who:has|have} heard nothing new, and {who:asks|ask} the voters again.", who=who)
+            return event.tr("{who} {who:has|have} heard nothing new, and {who:asks|ask} the voters again.")
     return None
 
 
 def _connecting(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     if welcomed := those(
         event,
         lambda old, new: (
@@ -110,11 +102,11 @@ def _connecting(event: Event) -> str | None:
         return tr("{leader} {leader:welcomes|welcome} {who}.", leader=values(event, welcomed, "leader"), who=welcomed)
     match event.message:
         case m.Follow():
-            return tr("{senders} {senders:asks|ask} to follow {who}.", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} to follow {who}.")
         case m.Welcome():
-            return tr("{who} {who:ignores|ignore} a Welcome that comes too late.", who=who)
+            return event.tr("{who} {who:ignores|ignore} a Welcome that comes too late.")
         case m.ConnectTimeout():
-            return tr("{who} {who:has|have} no answer from the leader, and {who:tries|try} again.", who=who)
+            return event.tr("{who} {who:has|have} no answer from the leader, and {who:tries|try} again.")
         case m.Closed() | Disconnected():
-            return tr("{who} {who:notices|notice} that a connection is gone.", who=who)
+            return event.tr("{who} {who:notices|notice} that a connection is gone.")
     return None

@@ -38,29 +38,24 @@ def say(event: Event) -> str | None:
     return _of_clients(event) or _of_phase_1(event) or _of_phase_2(event) or _of_heartbeats(event)
 
 
-def _all(event: Event) -> list[Any]:
-    return [each.message for each in event.deliveries if type(each.message) is type(event.message)]
-
-
 def _names(texts: Iterable[Any]) -> Names:
     return Names(dict.fromkeys(map(str, texts)))
 
 
 def _of_clients(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.Call():
-            return tr("{who} {who:gets|get} a job: {what}.", who=who, what=_names(map(in_short, _all(event))))
+            return event.tr("{who} {who:gets|get} a job: {what}.", what=_names(map(in_short, event.messages)))
         case m.Request():
-            what = _names(map(in_short, _all(event)))
-            return tr("{senders} {senders:sends|send} {who} the request {what}.", senders=senders, who=who, what=what)
+            what = _names(map(in_short, event.messages))
+            return event.tr("{senders} {senders:sends|send} {who} the request {what}.", what=what)
         case m.Reply():
-            what = _names(tr("done") if reply.result is None else brief(reply.result) for reply in _all(event))
-            return tr("{senders} {senders:answers|answer} {who}: {what}.", senders=senders, who=who, what=what)
+            what = _names(tr("done") if reply.result is None else brief(reply.result) for reply in event.messages)
+            return event.tr("{senders} {senders:answers|answer} {who}: {what}.", what=what)
         case m.Redirect(_, leader):
-            return tr("{senders} {senders:sends|send} {who} on to {leader}.", senders=senders, who=who, leader=leader)
+            return event.tr("{senders} {senders:sends|send} {who} on to {leader}.", leader=leader)
         case m.Unanswered():
-            return tr("{who} {who:has|have} no answer, and {who:asks|ask} the next server.", who=who)
+            return event.tr("{who} {who:has|have} no answer, and {who:asks|ask} the next server.")
     return None
 
 
@@ -68,75 +63,56 @@ def _of_phase_1(event: Event) -> str | None:
     senders, who = event.senders, event.receivers
     match event.message:
         case m.LeaderSilent():
-            return tr("{who} {who:has|have} heard from no leader for a while.", who=who)
+            return event.tr("{who} {who:has|have} heard from no leader for a while.")
         case m.Prepare(ballot, first) if len(senders) == 1:
-            return tr(
+            return event.tr(
                 "{senders} asks {who} to promise ballot {ballot}, for all slots from {slot} on.",
-                senders=senders,
-                who=who,
                 ballot=brief(ballot),
                 slot=first,
             )
         case m.Promise(ballot) if len(who) == 1:
             was, now = (getattr(view.processes.get(who[0]), "leads", False) for view in (event.before, event.after))
-            clause = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=brief(ballot))
+            clause = event.tr("{senders} {senders:promises|promise} ballot {ballot}", ballot=brief(ballot))
             return (
-                tr("{clause}. Now {who} leads.", clause=clause, who=who)
+                event.tr("{clause}. Now {who} leads.", clause=clause)
                 if now and not was
                 else tr("{happened}.", happened=clause)
             )
         case m.Nack(_, promised):
-            return tr(
-                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.",
-                senders=senders,
-                who=who,
-                ballot=brief(promised),
+            return event.tr(
+                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
             )
     return None
 
 
 def _of_phase_2(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
-    slots = _names(sorted(getattr(message, "slot", 0) for message in _all(event)))
+    slots = _names(sorted(getattr(message, "slot", 0) for message in event.messages))
     match event.message:
         case m.Accept(command=command) if len(slots) == 1:
-            return tr(
-                "{who} {who:votes|vote} for {what} in slot {slots}.", who=who, what=in_short(command), slots=slots
-            )
+            return event.tr("{who} {who:votes|vote} for {what} in slot {slots}.", what=in_short(command), slots=slots)
         case m.Accept():
-            return tr("{who} {who:votes|vote} in the slots {slots}.", who=who, slots=slots)
+            return event.tr("{who} {who:votes|vote} in the slots {slots}.", slots=slots)
         case m.Accepted():
             if applied := _applied(event):
-                return tr(
-                    "{who} has a majority of votes, and applies {slots:slot|the slots} {slots}.", who=who, slots=applied
+                return event.tr(
+                    "{who} has a majority of votes, and applies {slots:slot|the slots} {slots}.", slots=applied
                 )
-            return tr("{who} {who:counts|count} the {senders:vote|votes} of {senders}.", who=who, senders=senders)
+            return event.tr("{who} {who:counts|count} the {senders:vote|votes} of {senders}.")
         case m.CatchUp(first):
-            return tr(
-                "{senders} {senders:asks|ask} {who} for the decisions from slot {slot} on.",
-                senders=senders,
-                who=who,
-                slot=first,
-            )
+            return event.tr("{senders} {senders:asks|ask} {who} for the decisions from slot {slot} on.", slot=first)
         case m.Decisions():
-            return tr("{senders} {senders:sends|send} {who} the missing decisions.", senders=senders, who=who)
+            return event.tr("{senders} {senders:sends|send} {who} the missing decisions.")
         case m.Snapshot(slot):
-            return tr(
-                "{senders} {senders:sends|send} {who} the snapshot of all up to slot {slot}.",
-                senders=senders,
-                who=who,
-                slot=slot,
-            )
+            return event.tr("{senders} {senders:sends|send} {who} the snapshot of all up to slot {slot}.", slot=slot)
     return None
 
 
 def _applied(event: Event) -> Names:
-    new = list(event.after.decisions)[len(event.before.decisions) :]
-    return _names(sorted(value.slot for node, value in new if isinstance(value, m.Chosen) and node in event.receivers))
+    new = (value for node, value in event.decisions if node in event.receivers)
+    return _names(sorted(value.slot for value in new if isinstance(value, m.Chosen)))
 
 
 def _of_heartbeats(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     commits = [each for each in event.deliveries if isinstance(each.message, m.Commit)]
     if commits and (slot := max(each.message.committed for each in commits)):
         leaders, receivers = _names(each.sender for each in commits), _names(sorted(each.to for each in commits))
@@ -148,9 +124,9 @@ def _of_heartbeats(event: Event) -> str | None:
         )
     match event.message:
         case m.HeartbeatDue() | m.Commit():
-            return tr("{senders} {senders:sends|send} a heartbeat.", senders=senders)
+            return event.tr("{senders} {senders:sends|send} a heartbeat.")
         case m.Confirm():
-            return tr("{senders} {senders:asks|ask} {who} whether it still leads.", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} {who} whether it still leads.")
         case m.Confirmed():
-            return tr("{senders} {senders:confirms|confirm} that {who} still leads.", senders=senders, who=who)
+            return event.tr("{senders} {senders:confirms|confirm} that {who} still leads.")
     return None

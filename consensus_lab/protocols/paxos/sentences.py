@@ -31,39 +31,31 @@ def _of_proposers(event: Event) -> str | None:
     match event.message:
         case m.Propose(value) if senders == (CLIENT,):
             values = Names(dict.fromkeys(brief(each.message.value) for each in event.deliveries))
-            return tr("{values:A client asks|Clients ask} {who} for {values}.", who=who, values=values)
+            return event.tr("{values:A client asks|Clients ask} {who} for {values}.", values=values)
         case m.Propose(value):
-            return tr(
-                "{senders} {senders:leaves|leave} the request for {value} to {who}.",
-                senders=senders,
-                value=brief(value),
-                who=who,
-            )
+            return event.tr("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
         case m.Promise(ballot):
             return _promised(event, brief(ballot), proposer)
         case m.Nack(_, promised):
-            return tr(
-                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.",
-                senders=senders,
-                who=who,
-                ballot=brief(promised),
+            return event.tr(
+                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
             )
         case m.Overdue() if len(who) == 1 and proposer:
-            return tr("{who} has waited too long, and begins ballot {ballot}.", who=who, ballot=brief(proposer.ballot))
+            return event.tr("{who} has waited too long, and begins ballot {ballot}.", ballot=brief(proposer.ballot))
         case m.Overdue():
-            return tr("{who} have waited too long, and begin new ballots.", who=who)
+            return event.tr("{who} have waited too long, and begin new ballots.")
     return None
 
 
 def _promised(event: Event, ballot: str, proposer: Any) -> str:
-    senders, who = event.senders, event.receivers
+    who = event.receivers
     votes = [each.message.accepted for each in event.deliveries if isinstance(each.message, m.Promise)]
-    text = tr("{senders} {senders:promises|promise} ballot {ballot}", senders=senders, ballot=ballot)
+    text = event.tr("{senders} {senders:promises|promise} ballot {ballot}", ballot=ballot)
     if reported := Names(dict.fromkeys(brief(vote.value) for vote in votes if vote)):
-        text = tr("{text}, and {senders:reports|report} {values}", text=text, senders=senders, values=reported)
+        text = event.tr("{text}, and {senders:reports|report} {values}", text=text, values=reported)
     before: Any = event.before.processes.get(who[0])
     if proposer and before and proposer.proposal and proposer.proposal != before.proposal:
-        return tr("{text}. Now {who} proposes {value}.", text=text, who=who, value=brief(proposer.proposal.value))
+        return event.tr("{text}. Now {who} proposes {value}.", text=text, value=brief(proposer.proposal.value))
     return tr("{happened}.", happened=text)
 
 
@@ -72,12 +64,7 @@ def _of_acceptors(event: Event) -> str | None:
     willing = Names(me for me in event.receivers if me not in refusing)
     match event.message:
         case m.Prepare(ballot):
-            asked = tr(
-                "{senders} asks {who} to promise ballot {ballot}",
-                senders=event.senders,
-                who=event.receivers,
-                ballot=brief(ballot),
-            )
+            asked = event.tr("{senders} asks {who} to promise ballot {ballot}", ballot=brief(ballot))
         case m.Accept(ballot, value) if willing:
             asked = tr(
                 "{who} {who:votes|vote} for {value} in ballot {ballot}",
@@ -86,12 +73,7 @@ def _of_acceptors(event: Event) -> str | None:
                 ballot=brief(ballot),
             )
         case m.Accept(ballot, value):
-            asked = tr(
-                "{senders} proposes {value} in ballot {ballot}",
-                senders=event.senders,
-                value=brief(value),
-                ballot=brief(ballot),
-            )
+            asked = event.tr("{senders} proposes {value} in ballot {ballot}", value=brief(value), ballot=brief(ballot))
         case _:
             return None
     if refusing:
@@ -112,8 +94,7 @@ def _refuses(event: Event, me: Address) -> bool:
 
 
 def _of_learners(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
-    learned = Names(sorted({me for me, _ in list(event.after.decisions)[len(event.before.decisions) :]}))
+    learned = Names(sorted({me for me, _ in event.decisions}))
     match event.message:
         case m.Accepted(_, value) if learned:
             return tr(
@@ -122,23 +103,14 @@ def _of_learners(event: Event) -> str | None:
                 value=brief(value),
             )
         case m.Accepted(_, value):
-            return tr(
+            return event.tr(
                 "{senders} {senders:tells|tell} {who} of {senders:its vote|their votes} for {value}.",
-                senders=senders,
-                who=who,
                 value=brief(value),
             )
         case m.Decided(value):
-            return tr(
-                "{senders} {senders:tells|tell} {who} that {value} is chosen.",
-                senders=senders,
-                who=who,
-                value=brief(value),
-            )
+            return event.tr("{senders} {senders:tells|tell} {who} that {value} is chosen.", value=brief(value))
         case m.NothingLearned():
-            return tr(
-                "{who} {who:has|have} learned nothing for some seconds, and {who:wants|want} to find out.", who=who
-            )
+            return event.tr("{who} {who:has|have} learned nothing for some seconds, and {who:wants|want} to find out.")
         case m.Inquire():
-            return tr("{senders} {senders:asks|ask} {who} to find out what is chosen.", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} {who} to find out what is chosen.")
     return None

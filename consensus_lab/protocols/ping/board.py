@@ -40,7 +40,7 @@ def _belief(result: object) -> Chip:
 def say(event: Event) -> str | None:
     """One sentence for a round."""
     before, after = (remembered(view)[SERVER] for view in (event.before, event.after))
-    has_concluded = len(event.after.decisions) > len(event.before.decisions)
+    has_concluded = bool(event.decisions)
     match event.message:
         case Book(seat):
             return tr("A client asks the caller for seat {seat}.", seat=seat)

@@ -50,19 +50,17 @@ def _of_client(found: Deliveries, client: Address) -> Chip:
 
 def say(event: Event) -> str | None:
     """Sentences for the rounds of the clients and the application. The protocol's own rounds get the general ones."""
-    senders, who = event.senders, event.receivers
-    alike = [each.message for each in event.deliveries if type(each.message) is type(event.message)]
     match event.message:
         case NewCommand():
-            return tr("{who} {who:has|have} a new command for the log.", who=who)
+            return event.tr("{who} {who:has|have} a new command for the log.")
         case Unconfirmed():
-            return tr("{who} {who:has|have} no confirmation, and {who:tries|try} again.", who=who)
+            return event.tr("{who} {who:has|have} no confirmation, and {who:tries|try} again.")
         case Submit():
-            what = Names(dict.fromkeys(name_of(each.command) for each in alike))
-            return tr("{senders} {senders:submits|submit} {what} to {who}.", senders=senders, what=what, who=who)
+            what = Names(dict.fromkeys(name_of(each.command) for each in event.messages))
+            return event.tr("{senders} {senders:submits|submit} {what} to {who}.", what=what)
         case Confirmation():
-            what = Names(dict.fromkeys(name_of(each.command) for each in alike))
-            return tr("{senders} {senders:confirms|confirm} {what} to {who}.", senders=senders, what=what, who=who)
+            what = Names(dict.fromkeys(name_of(each.command) for each in event.messages))
+            return event.tr("{senders} {senders:confirms|confirm} {what} to {who}.", what=what)
         case Compact(index):
-            return tr("The application offers {who} its state after index {index}.", who=who, index=index)
+            return event.tr("The application offers {who} its state after index {index}.", index=index)
     return None

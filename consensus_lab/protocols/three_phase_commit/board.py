@@ -26,42 +26,39 @@ def say(event: Event) -> str | None:
 
 
 def _of_messages(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.CanCommit():
-            return tr("{senders} asks {who} to vote", senders=senders, who=who)
+            return event.tr("{senders} asks {who} to vote")
         case m.PreCommit():
-            return tr("{senders} {senders:tells|tell} {who} that all have voted yes", senders=senders, who=who)
+            return event.tr("{senders} {senders:tells|tell} {who} that all have voted yes")
         case m.PreAck():
-            return tr("{senders} {senders:acknowledges|acknowledge} PreCommit", senders=senders)
+            return event.tr("{senders} {senders:acknowledges|acknowledge} PreCommit")
     return None
 
 
 def _of_timers(event: Event) -> str | None:
-    who = event.receivers
     match event.message:
         case m.PreAcksOverdue():
-            return tr("{who} {who:has|have} waited too long for an acknowledgement of PreCommit", who=who)
+            return event.tr("{who} {who:has|have} waited too long for an acknowledgement of PreCommit")
         case m.PreCommitOverdue():
-            return tr("{who} {who:has|have} waited too long for PreCommit", who=who)
+            return event.tr("{who} {who:has|have} waited too long for PreCommit")
         case m.CommitOverdue():
-            return tr("{who} {who:has|have} waited too long for the decision", who=who)
+            return event.tr("{who} {who:has|have} waited too long for the decision")
     return None
 
 
 def _of_termination(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.Election():
-            return tr("{senders} {senders:asks|ask} {who} to take the coordinator's place", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} {who} to take the coordinator's place")
         case m.Standing():
-            return tr("{senders} {senders:tells|tell} {who} to step back", senders=senders, who=who)
+            return event.tr("{senders} {senders:tells|tell} {who} to step back")
         case m.ElectionOverdue():
-            return tr("Nobody before {who} has answered in time", who=who)
+            return event.tr("Nobody before {who} has answered in time")
         case m.StateRequest():
-            return tr("{senders} {senders:asks|ask} how far {who} {who:has|have} come", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} how far {who} {who:has|have} come")
         case m.StateReport():
-            return tr("{senders} {senders:reports|report} to {who}", senders=senders, who=who)
+            return event.tr("{senders} {senders:reports|report} to {who}")
         case m.ReportsOverdue():
-            return tr("{who} {who:goes|go} on without those that have not reported", who=who)
+            return event.tr("{who} {who:goes|go} on without those that have not reported")
     return None

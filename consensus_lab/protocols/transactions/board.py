@@ -70,12 +70,12 @@ def say(event: Event) -> str | None:
     """One sentence for a round."""
     match event.message:
         case Transact():
-            return tr("{who} {who:begins|begin} a transaction.", who=event.receivers)
+            return event.tr("{who} {who:begins|begin} a transaction.")
         case Found(balances) if len(event.deliveries) == 1:
             found = ", ".join(f"{account} = {balance}" for account, balance in balances)
-            return tr("{who} gets {found}.", who=event.receivers, found=found)
+            return event.tr("{who} gets {found}.", found=found)
         case Done():
-            return tr("The store answers {who}.", who=event.receivers)
+            return event.tr("The store answers {who}.")
     return _of_statement(event, event.senders[0]) if len(event.deliveries) == 1 else None
 
 

@@ -19,20 +19,19 @@ def phase(message: object) -> str | None:
 def say(event: Event) -> str | None:
     """One sentence for a round."""
     if isinstance(event.message, m.VoteRequest):
-        asked = tr("{senders} asks {who} to vote", senders=event.senders, who=event.receivers)
+        asked = event.tr("{senders} asks {who} to vote")
         return commitment_board.say(event, asked)
     return commitment_board.say(event, commitment_board.of_both(event, m) or _of_paxos_commit(event))
 
 
 def _of_paxos_commit(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.Prepare():
-            return tr("{senders} {senders:asks|ask} {who} for the votes", senders=senders, who=who)
+            return event.tr("{senders} {senders:asks|ask} {who} for the votes")
         case m.Promise():
-            return tr("{senders} {senders:reports|report} the known votes to {who}", senders=senders, who=who)
+            return event.tr("{senders} {senders:reports|report} the known votes to {who}")
         case m.Accept():
-            return tr("{senders} {senders:proposes|propose} these votes to the coordinators", senders=senders)
+            return event.tr("{senders} {senders:proposes|propose} these votes to the coordinators")
         case m.Accepted():
-            return tr("{senders} {senders:confirms|confirm} that the votes are on disk", senders=senders)
+            return event.tr("{senders} {senders:confirms|confirm} that the votes are on disk")
     return None

@@ -52,11 +52,11 @@ def say(event: Event) -> str | None:
     match event.message:
         case Propose():
             values = Names(dict.fromkeys(each.message.value for each in event.deliveries))
-            return tr("{values:A client asks|Clients ask} {who} for {values}.", who=who, values=values)
+            return event.tr("{values:A client asks|Clients ask} {who} for {values}.", values=values)
         case Accept(_, value) as proposal:
             willing = Names(me for me in who if proposal in getattr(event.after.processes.get(me), "votes", ()))
             if not willing:
-                return tr("{who} {who:refuses|refuse} {value}.", who=who, value=value)
+                return event.tr("{who} {who:refuses|refuse} {value}.", value=value)
             if refusing := Names(me for me in who if me not in willing):
                 asked = tr("{who} {who:accepts|accept} {value}", who=willing, value=value)
                 return tr("{asked}, but {who} {who:refuses|refuse}.", asked=asked, who=refusing)
@@ -64,5 +64,5 @@ def say(event: Event) -> str | None:
                 return tr("{who} {who:accepts|accept} {value}: it is chosen.", who=willing, value=value)
             return tr("{who} {who:accepts|accept} {value}.", who=willing, value=value)
         case Accepted() | Refused():
-            return tr("{senders} {senders:answers|answer} {who}.", senders=event.senders, who=who)
+            return event.tr("{senders} {senders:answers|answer} {who}.")
     return None

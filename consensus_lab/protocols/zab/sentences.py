@@ -44,8 +44,7 @@ def _arrived(event: Event, *kinds: type) -> Names:
 
 def _zxids(event: Event) -> Names:
     """Those of the messages of the round's first kind."""
-    alike = (each.message for each in event.deliveries if type(each.message) is type(event.message))
-    return _listed({getattr(each, "txn", each).zxid for each in alike})
+    return _listed({getattr(each, "txn", each).zxid for each in event.messages})
 
 
 def _listed(some: set[m.Zxid]) -> Names:
@@ -60,7 +59,6 @@ def _elected(event: Event) -> str | None:
 
 
 def _discovery(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     if accepting := those(event, lambda old, new: new.accepted_epoch > old.accepted_epoch and not new.leads):
         epoch = values(event, accepting, "accepted_epoch")
         return tr(
@@ -73,15 +71,11 @@ def _discovery(event: Event) -> str | None:
         return tr("{who} knows the accepted epochs of a quorum, and proposes epoch {epoch}.", who=choosing, epoch=epoch)
     match event.message:
         case m.FOLLOWERINFO() | m.OBSERVERINFO():
-            return tr("{senders} {senders:registers|register} with {who}.", senders=senders, who=who)
+            return event.tr("{senders} {senders:registers|register} with {who}.")
         case m.LEADERINFO(zxid):
-            return tr("{senders} tells {who} its epoch, {epoch}.", senders=senders, who=who, epoch=zxid.epoch)
+            return event.tr("{senders} tells {who} its epoch, {epoch}.", epoch=zxid.epoch)
         case m.ACKEPOCH():
-            return tr(
-                "{senders} {senders:tells|tell} {who} where {senders:its log ends|their logs end}.",
-                senders=senders,
-                who=who,
-            )
+            return event.tr("{senders} {senders:tells|tell} {who} where {senders:its log ends|their logs end}.")
     return None
 
 
@@ -108,38 +102,27 @@ def _synchronization(event: Event) -> str | None:
 
 
 def _broadcast(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
+    who = event.receivers
     if all(each.refusal for each in event.deliveries):
         return None
     is_queued = len(those(event, lambda _, new: m.address_of(new.sid) in who and new.not_logged)) == len(who)
     match event.message:
         case m.COMMIT() if is_queued:
-            return tr(
-                "The commit of {zxids} reaches {who}, and has to wait in memory, too.", zxids=_zxids(event), who=who
-            )
+            return event.tr("The commit of {zxids} reaches {who}, and has to wait in memory, too.", zxids=_zxids(event))
         case m.PROPOSAL() | m.INFORM() if is_queued:
-            return tr(
-                "{who} {who:is|are} not up to date yet, and {who:keeps|keep} {zxids} in memory.",
-                who=who,
-                zxids=_zxids(event),
+            return event.tr(
+                "{who} {who:is|are} not up to date yet, and {who:keeps|keep} {zxids} in memory.", zxids=_zxids(event)
             )
         case m.PROPOSAL():
-            return tr("{senders} proposes {zxids} to {who}.", senders=senders, zxids=_zxids(event), who=who)
+            return event.tr("{senders} proposes {zxids} to {who}.", zxids=_zxids(event))
         case m.ACK():
             return _acknowledged(event)
         case m.COMMIT():
-            return tr(
-                "{senders} tells {who} that {zxids} {zxids:is|are} committed.",
-                senders=senders,
-                who=who,
-                zxids=_zxids(event),
-            )
+            return event.tr("{senders} tells {who} that {zxids} {zxids:is|are} committed.", zxids=_zxids(event))
         case m.INFORM():
-            return tr(
-                "{senders} informs {who} of the committed {zxids}.", senders=senders, who=who, zxids=_zxids(event)
-            )
+            return event.tr("{senders} informs {who} of the committed {zxids}.", zxids=_zxids(event))
         case m.COMMITANDACTIVATE() | m.INFORMANDACTIVATE():
-            return tr("{senders} tells {who} that the new configuration is active.", senders=senders, who=who)
+            return event.tr("{senders} tells {who} that the new configuration is active.")
     return None
 
 
@@ -147,13 +130,12 @@ def _acknowledged(event: Event) -> str:
     senders = event.senders
     leader = those(event, lambda old, new: new.leads and new.last_committed > old.last_committed)
     if not leader:
-        return tr("{senders} {senders:acknowledges|acknowledge} {zxids}.", senders=senders, zxids=_zxids(event))
+        return event.tr("{senders} {senders:acknowledges|acknowledge} {zxids}.", zxids=_zxids(event))
     zxid = brief(max(each.last_committed for each in _peers(event, leader)))
     if senders == leader:
         return tr("With its own ACK, {who} has a quorum, and commits {zxid}.", who=leader, zxid=zxid)
-    return tr(
+    return event.tr(
         "{senders} {senders:acknowledges|acknowledge}, so {who} has a quorum, and commits {zxid}.",
-        senders=senders,
         who=leader,
         zxid=zxid,
     )
@@ -164,18 +146,17 @@ def _peers(event: Event, who: Names) -> list[Any]:
 
 
 def _requests(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.WriteRequest():
-            asked = tr("A client asks {who} to write", who=who)
+            asked = event.tr("A client asks {who} to write")
         case m.REQUEST(type=m.SYNC_TYPE):
-            return tr("{senders} {senders:passes|pass} the sync on to {who}.", senders=senders, who=who)
+            return event.tr("{senders} {senders:passes|pass} the sync on to {who}.")
         case m.REQUEST():
-            asked = tr("{senders} {senders:passes|pass} the write on to {who}", senders=senders, who=who)
+            asked = event.tr("{senders} {senders:passes|pass} the write on to {who}")
         case m.ReadRequest():
-            return tr("A client asks {who} to read.", who=who)
+            return event.tr("A client asks {who} to read.")
         case m.SyncRequest():
-            return tr("A client asks {who} to sync: to catch up with the leader.", who=who)
+            return event.tr("A client asks {who} to sync: to catch up with the leader.")
         case _:
             return None
     if leader := those(event, lambda old, new: new.last_proposed > old.last_proposed and new.last_proposed.counter):
@@ -189,19 +170,16 @@ def _requests(event: Event) -> str | None:
 
 
 def _others(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
     match event.message:
         case m.SYNC():
-            return tr("{senders} answers the sync of {who}, after all earlier commits.", senders=senders, who=who)
+            return event.tr("{senders} answers the sync of {who}, after all earlier commits.")
         case m.ConnectRequest(session):
-            return tr("The client of session {session} connects to {who}.", session=session, who=who)
+            return event.tr("The client of session {session} connects to {who}.", session=session)
         case m.REVALIDATE(session, _, None):
-            return tr(
-                "{senders} asks {who} whether session {session} is open.", senders=senders, who=who, session=session
-            )
+            return event.tr("{senders} asks {who} whether session {session} is open.", session=session)
         case m.REVALIDATE(session, _, valid):
             answer = tr("session open") if valid else tr("session closed")
-            return tr("{senders} answers {who}: {answer}.", senders=senders, who=who, answer=answer)
+            return event.tr("{senders} answers {who}: {answer}.", answer=answer)
         case m.Closed():
-            return tr("{who} {who:notices|notice} that a connection is gone.", who=who)
+            return event.tr("{who} {who:notices|notice} that a connection is gone.")
     return None
