@@ -23,7 +23,7 @@ from consensus_lab.scenarios.script import BEATS, ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart
 from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.sim import Impossible
-from consensus_lab.sim.coverage import Coverage
+from consensus_lab.sim.coverage import watched, watching
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
 
@@ -122,8 +122,8 @@ def command(
     if interrupted:
         fail(interrupted, ExitCode.INTERRUPTED)
     if coverage:
-        reached = Coverage()
-        reached.follow(performance.start, performance.trace)
+        with watching() as reached:
+            list(watched(performance.start, performance.trace))
         print_coverage(reached)
     if performance.failure:
         fail(performance.failure)

@@ -97,12 +97,18 @@ def unchanging(content: Any) -> Any:
 
 def _why_changing(content: Any) -> str:
     for field in fields(content) if is_dataclass(content) else ():
-        value = getattr(content, field.name)
-        try:
-            hash(value)
-        except TypeError:
+        if not is_hashable(value := getattr(content, field.name)):
             return f"holds a {type(value).__name__} in its field {field.name}, which could change after it was sent"
     return "is not a @message, and could change after it was sent"
+
+
+def is_hashable(content: Any) -> bool:
+    """False if any part of it is a list, a set or a dict, as in a student's message."""
+    try:
+        hash(content)
+    except TypeError:
+        return False
+    return True
 
 
 @message

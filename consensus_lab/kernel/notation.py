@@ -17,7 +17,7 @@ from types import ModuleType
 from typing import Any
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.kernel.message import Disconnected, Recovered, Start
+from consensus_lab.kernel.message import Disconnected, Recovered, Start, is_hashable
 
 Vocabulary = Mapping[str, type]
 CONSTANTS = {"None": None, "True": True, "False": False, "∅": None, "inf": math.inf, "nan": math.nan}
@@ -29,7 +29,7 @@ def render(value: Any) -> str:
     if known is not None:
         return known[1]
     text = _render(value)
-    if _never_changes(value):
+    if is_hashable(value):
         if len(_texts) >= MOST_TEXTS:
             _texts.clear()
         _texts[id(value)] = (value, text)  # keep the value, so that no other object gets its id
@@ -39,14 +39,6 @@ def render(value: Any) -> str:
 MOST_TEXTS = 16384
 _texts: dict[int, tuple[Any, str]] = {}
 """Texts by identity, not by value: ``Ballot(1)`` and ``Ballot(True)`` are equal, but their texts differ."""
-
-
-def _never_changes(value: Any) -> bool:
-    try:
-        hash(value)
-    except TypeError:  # a student's list or dict, perhaps inside a message
-        return False
-    return True
 
 
 def _render(value: Any) -> str:

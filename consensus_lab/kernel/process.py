@@ -96,7 +96,8 @@ class Process:
 
     def facts(self) -> dict[str, Any]:
         """The state: every field that has a default, by name, in the order declared."""
-        return {f.name: getattr(self, f.name) for f in fields(self) if not is_configuration(f)}
+        given = constants(type(self))
+        return {f.name: getattr(self, f.name) for f in fields(self) if f.name not in given}
 
     @property
     def leads(self) -> bool:
@@ -131,9 +132,13 @@ def rules_upon(process: type[Process], kind: type) -> tuple[Rule, ...]:
     return known
 
 
-def is_configuration(field: Any) -> bool:
-    """Whether a dataclass field has no default: the cast sets it, and no rule changes it."""
-    return field.default is MISSING and field.default_factory is MISSING
+def constants(kind: type[Process]) -> frozenset[str]:
+    """The fields of a class of processes that have no default: the cast sets them, and no rule changes them."""
+    return frozenset(part.name for part in fields(kind) if part.default is MISSING and part.default_factory is MISSING)
+
+
+if not TYPE_CHECKING:  # mypy takes a dataclass itself for unhashable
+    constants = cache(constants)
 
 
 UNCHANGING = frozenset({str, int, float, bool, bytes, frozenset, type(None)})

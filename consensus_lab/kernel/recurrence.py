@@ -32,14 +32,7 @@ class Recurrence:
 
     def numbers(self, value: Any) -> list[int]:
         """All counted numbers in this value, except 0."""
-        found: list[int] = []
-
-        def note(counted: Any) -> Any:
-            found.append(counted[0])
-            return counted
-
-        rewritten(value, self.counted, note)
-        return [number for number in found if number]
+        return [counted[0] for counted in parts_in(value, self.counted) if counted[0]]
 
     def raised(self, value: Any, by: int) -> Any:
         """The same value with all counted numbers higher by this amount."""
@@ -63,3 +56,15 @@ def rewritten(value: Any, kinds: tuple[type, ...], rewrite: Callable[[Any], Any]
     if is_dataclass(value) and not isinstance(value, type):
         return replace(value, **{part.name: inside(getattr(value, part.name)) for part in fields(value) if part.init})
     return value
+
+
+def parts_in(value: Any, kinds: tuple[type, ...]) -> list[Any]:
+    """Every part of the value that is of one of these classes."""
+    found: list[Any] = []
+
+    def note(part: Any) -> Any:
+        found.append(part)
+        return part
+
+    rewritten(value, kinds, note)
+    return found

@@ -129,20 +129,6 @@ def equivalent(
     return register
 
 
-def mutant(
-    references: tuple[type[Process], ...],
-    kind: type[Process],
-    wrong: str,
-    rule: str,
-    script: str,
-    refutes: str,
-    **cast: Any,
-) -> Mutant:
-    """A wrong answer without the decorator, which no bank lists. Its role is the first of `references` that fits."""
-    role = next(reference.__name__.lower() for reference in references if issubclass(kind, reference))
-    return Mutant(kind.__name__, kind, wrong, rule, role, script, refutes, cast)
-
-
 def _rule(kind: type[Process]) -> str:
     """The one method of the reference that a wrong answer overrides."""
     reference = kind.__mro__[1]
@@ -180,12 +166,8 @@ def up_to(script: str, last: str) -> str:
 
 def bank(protocol: str) -> tuple[Mutant, ...]:
     """The wrong answers to a protocol, such as two-phase-commit. Raises ModuleNotFoundError if it has none."""
-    found: tuple[Mutant, ...] = importlib.import_module(_module_of(protocol)).MUTANTS
+    found: tuple[Mutant, ...] = importlib.import_module(f"{__name__}.{protocol.replace('-', '_')}").MUTANTS
     return found
-
-
-def _module_of(protocol: str) -> str:
-    return f"{__name__}.{protocol.replace('-', '_')}"
 
 
 def mutants_in(*modules: ModuleType) -> tuple[Mutant, ...]:

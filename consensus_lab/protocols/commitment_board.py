@@ -51,11 +51,9 @@ def _of_coordinator(view: View, me: Address, process: Any) -> Chip:
     verdict = process.verdict or (dict(view.decisions).get(me) if state == "DONE" else None)
     if verdict:
         return Chip("commit", "green") if isinstance(verdict, Commit) else Chip("abort", "red")
-    if state == "WAIT" and not getattr(process, "promises", None):
+    if (state == "WAIT" and not getattr(process, "promises", None)) or (state == "INIT" and _votes(process)):
         return Chip(tr("{count} of {all} yes", count=len(_votes(process)), all=len(process.participants)))
     words = {"WAIT": tr("★ leads"), "PRECOMMIT": "precommit", "RECOVERING": tr("in doubt")}
-    if state == "INIT" and _votes(process):
-        return Chip(tr("{count} of {all} yes", count=len(_votes(process)), all=len(process.participants)))
     return Chip(words.get(state, tr("idle")), "ink" if state in words else "grey")
 
 

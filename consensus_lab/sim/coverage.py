@@ -82,14 +82,6 @@ class Coverage:
                 self.rules[role, rule.method] += 1
             self._started.add((role, address))
 
-    def follow(self, start: World, steps: Iterable[WorldStep]) -> None:
-        """Count every step of a stream that begins in this world."""
-        self.expect(start.cast)
-        world = start
-        for step in steps:
-            self.note(world.processes.get(step.choice.actor or ""), step)
-            world = step.world
-
     def note(self, before: Process | None, step: WorldStep) -> None:
         """Count one step. `before` is the process that takes it, as it was before; None if its node was down."""
         self.verbs[step.choice.verb] += 1

@@ -14,7 +14,7 @@ from consensus_lab.kernel import Address, Links, Recovered
 from consensus_lab.kernel.message import value
 from consensus_lab.sim.choice import Choice
 from consensus_lab.sim.machine import Disk, Machine, booted
-from consensus_lab.sim.moves import OfEnvelope, distinct, not_running
+from consensus_lab.sim.moves import OfEnvelope, OfNode, distinct, not_running
 
 if TYPE_CHECKING:
     from consensus_lab.sim.draft import Draft
@@ -72,23 +72,18 @@ class Delay(_MessageFault):
 
 
 @value
-class Crash(Choice):
+class Crash(OfNode):
     """Stop a node. Its timers and memory are lost, and so are its unwritten records, except for the first `kept`. With
     `torn`, half of the next record is on the disk.
     """
 
     verb: ClassVar[str] = "crash"
     fault: ClassVar[bool] = True
-    node: Address
     kept: int = 0
     torn: bool = False
 
     def __str__(self) -> str:
         return f"{self.verb} {self.node}" + (f" keeping {self.kept}" if self.kept else "") + " torn" * self.torn
-
-    @property
-    def actor(self) -> Address:
-        return self.node
 
     def refusal(self, world: World) -> str | None:
         if self.node not in world.machines or not world.machines[self.node].up:
@@ -115,21 +110,7 @@ class Crash(Choice):
 
 
 @value
-class _OfNode(Choice):
-    """A choice about one node."""
-
-    node: Address
-
-    def __str__(self) -> str:
-        return f"{self.verb} {self.node}"
-
-    @property
-    def actor(self) -> Address:
-        return self.node
-
-
-@value
-class Recover(_OfNode):
+class Recover(OfNode):
     """Start a node again: it cuts off a torn record, replays its journal, and receives Recovered."""
 
     verb: ClassVar[str] = "recover"
@@ -149,7 +130,7 @@ class Recover(_OfNode):
 
 
 @value
-class Wipe(_OfNode):
+class Wipe(OfNode):
     """Erase the disk of a node that is down, so it recovers with an empty one.
 
     No protocol here promises to withstand this, so `every_fault` leaves it out. It has to be asked for.
@@ -171,7 +152,7 @@ class Wipe(_OfNode):
 
 
 @value
-class Pause(_OfNode):
+class Pause(OfNode):
     """Stop a node for a while, as a long garbage collection does. It keeps its memory and receives nothing."""
 
     verb: ClassVar[str] = "pause"
@@ -186,7 +167,7 @@ class Pause(_OfNode):
 
 
 @value
-class Resume(_OfNode):
+class Resume(OfNode):
     """Let a paused node continue."""
 
     verb: ClassVar[str] = "resume"

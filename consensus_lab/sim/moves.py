@@ -66,19 +66,28 @@ class Deliver(OfEnvelope):
 
 
 @value
-class Fire(Choice):
-    """Let a timer fire: the node receives the message with which it set the timer."""
+class OfNode(Choice):
+    """A choice about one node."""
 
-    verb: ClassVar[str] = "fire"
     node: Address
-    timer: Any
 
     def __str__(self) -> str:
-        return f"{self.verb} {self.node} {render(self.timer)}"
+        return f"{self.verb} {self.node}"
 
     @property
     def actor(self) -> Address:
         return self.node
+
+
+@value
+class Fire(OfNode):
+    """Let a timer fire: the node receives the message with which it set the timer."""
+
+    verb: ClassVar[str] = "fire"
+    timer: Any
+
+    def __str__(self) -> str:
+        return f"{self.verb} {self.node} {render(self.timer)}"
 
     def earliest(self, world: World) -> int:
         armed = world.machines[self.node].armed(self.timer)
@@ -96,7 +105,7 @@ class Fire(Choice):
 
 
 @value
-class Sync(Choice):
+class Sync(OfNode):
     """Write the records of a node to its disk. One fsync covers all records written before it.
 
     With `only`, it covers this number of them. A real disk can be in such a state at any moment, so the order of two
@@ -104,15 +113,10 @@ class Sync(Choice):
     """
 
     verb: ClassVar[str] = "sync"
-    node: Address
     only: int = 0
 
     def __str__(self) -> str:
         return f"{self.verb} {self.node}" + (f" only {self.only}" if self.only else "")
-
-    @property
-    def actor(self) -> Address:
-        return self.node
 
     def refusal(self, world: World) -> str | None:
         machine = world.machines.get(self.node)

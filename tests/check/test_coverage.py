@@ -9,14 +9,14 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.sim import World
-from consensus_lab.sim.coverage import FAULTS, Coverage, Pair, ruled_pairs, watching
+from consensus_lab.sim.coverage import FAULTS, Coverage, Pair, ruled_pairs, watched, watching
 from consensus_lab.sim.pickers import Rounds, play
 
 
 def run(steps: int = 100, **cast: object) -> Coverage:
     start = World.of(two_phase_commit.cast(2, **cast))  # type: ignore[arg-type]
-    coverage = Coverage()
-    coverage.follow(start, play(start, Rounds(), steps=steps))
+    with watching() as coverage:
+        list(watched(start, play(start, Rounds(), steps=steps)))
     return coverage
 
 

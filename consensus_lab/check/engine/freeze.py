@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import Any
 
 from consensus_lab.kernel import Decide, Effect, Process, Send
-from consensus_lab.kernel.process import UNCHANGING, is_configuration, is_hashed_by_value
+from consensus_lab.kernel.process import UNCHANGING, constants, is_hashed_by_value
 
 
 class Unfreezable(TypeError):
@@ -58,12 +58,6 @@ def _freeze_field(kind: Any, name: str, value: Any) -> Hashable:
         if name in constants(kind):
             return name  # the cast sets it, and no rule changes it
         raise Unfreezable(f"{kind.__name__}.{name} holds {error}") from None
-
-
-@cache
-def constants(kind: Any) -> frozenset[str]:
-    """The fields of a class of processes that the cast sets and no rule changes."""
-    return frozenset(field.name for field in fields(kind) if is_configuration(field))
 
 
 def freeze_message(message: Any) -> Hashable:

@@ -17,10 +17,11 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from consensus_lab.check.engine.freeze import constants, freeze_effect, freeze_message, freeze_process
+from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_process
 from consensus_lab.check.engine.repeated_steps import NotDeterministic, Repeater
 from consensus_lab.kernel import CLIENT, Address, Cast, Links, Node, Process
 from consensus_lab.kernel.notation import alike
+from consensus_lab.kernel.process import constants
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, Wipe, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.coverage import watcher
@@ -301,8 +302,7 @@ def rewritten_machine(machine: Machine, rewrite: Callable[[Any], Any], blank: No
         memory = vars(node.process)
         if blank is not None:
             node.me, node.process = blank.me, blank.process
-        given: Any = type(node.process)
-        for name in memory.keys() - constants(given):
+        for name in memory.keys() - constants(type(node.process)):
             setattr(node.process, name, rewrite(memory[name]))
         node.unwritten, node.held = rewrite(node.unwritten), rewrite(node.held)
     return replace(machine, node=node, disk=disk, timers=rewrite(machine.timers))

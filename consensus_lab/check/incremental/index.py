@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from dataclasses import fields
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -18,7 +17,7 @@ from consensus_lab.check.incremental.questions import (
 )
 from consensus_lab.check.incremental.snapshots import Values
 from consensus_lab.kernel import Address, Cast, Invariant, Process
-from consensus_lab.kernel.process import is_configuration
+from consensus_lab.kernel.process import constants
 
 ASPECTS: tuple[Aspect, ...] = ("decisions", "at_rest", "faults", "undisturbed", "timeouts")
 WIDTH = 24
@@ -54,7 +53,7 @@ class ClaimIndex:
         self.cast = cast
         lasting = cast.service.lasting if cast.service else ()
         self._is_lasting = [claim.name in lasting for claim in always]
-        self.constants = {me: _constants(process) for me, process in cast.processes.items()}
+        self.constants = {me: constants(type(process)) for me, process in cast.processes.items()}
         self.asked = Question(lambda _: None, self.constants)  # the question that is being answered
         self._always = [Question(claim.refute, self.constants, claim.check) for claim in always]
         self._at_the_end = [Question(claim.refute, self.constants, claim.check) for claim in at_the_end]
@@ -189,11 +188,6 @@ class ClaimIndex:
             special = {"__getattribute__": __getattribute__, "__class__": property(lambda _: kind)}  # compared by `==`
             self._recorders[me] = type(kind.__name__, (kind,), special)
         return self._recorders[me]
-
-
-def _constants(process: Process) -> frozenset[str]:
-    """The fields that the cast gives and no rule changes."""
-    return frozenset(field.name for field in fields(process) if is_configuration(field))
 
 
 def _with_summaries(questions: Iterable[Question]) -> int:

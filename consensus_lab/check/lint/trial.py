@@ -12,7 +12,7 @@ import ast
 import copy
 import inspect
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from functools import cache
 from textwrap import dedent
 from typing import Any
@@ -22,7 +22,7 @@ from consensus_lab.check.lint.finding import Finding
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.failure import where_raised
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.process import is_configuration
+from consensus_lab.kernel.process import constants
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.pickers import Seeded
@@ -202,7 +202,7 @@ def copied(message: Any) -> Any:
 
 def state_of(process: Process) -> dict[str, Any]:
     """Every attribute that the cast did not set, also those that are not declared as fields."""
-    given = {field.name for field in fields(process) if is_configuration(field)}
+    given = constants(type(process))
     return {name: value for name, value in sorted(vars(process).items()) if name not in given}
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.recurrence import rewritten
+from consensus_lab.kernel.recurrence import parts_in, rewritten
 
 Member = tuple[str, ...]
 """An address with the values of the node's requests; or a value alone."""
@@ -38,7 +38,9 @@ def families(cast: Cast) -> tuple[Family, ...]:
     nodes = [(address, *_wishes(cast, address)) for address in cast.addresses]
     found = _related(cast, nodes)
     moved = {name for family in found for member in family for name in member}
-    values = sorted({text for _, request in cast.requests for text in _texts(request)} - moved - {*cast.addresses})
+    values = sorted(
+        {text for _, request in cast.requests for text in parts_in(request, (str,))} - moved - {*cast.addresses}
+    )
     return (*found, *_related(cast, [(value,) for value in values]))
 
 
@@ -55,19 +57,8 @@ def _related(cast: Cast, members: list[Member]) -> list[Family]:
 
 def _wishes(cast: Cast, address: str) -> Iterator[str]:
     """The texts in the requests to this node that are not addresses."""
-    texts = (text for to, request in cast.requests if to == address for text in _texts(request))
+    texts = (text for to, request in cast.requests if to == address for text in parts_in(request, (str,)))
     return (text for text in texts if text not in cast.processes)
-
-
-def _texts(value: Any) -> list[str]:
-    found: list[str] = []
-
-    def note(text: str) -> str:
-        found.append(text)
-        return text
-
-    rewritten(value, (str,), note)
-    return found
 
 
 def _are_exchangeable(cast: Cast, one: Member, other: Member) -> bool:

@@ -41,13 +41,7 @@ def cast(
     logged = [_zxid(text) for text in per_server("zxids", zxids, servers, "0.0")]
     current = numbers("epochs", epochs, [max(0, zxid.epoch) for zxid in logged])
     proposed = numbers("accepted", accepted, current)
-    strangers = [address for address in observers if address not in addresses]
-    refuse_unless(not strangers, f"observers names {', '.join(strangers)}; servers are {', '.join(addresses)}")
-    weighed = dict(zip(addresses, numbers("weights", weights, [1] * servers), strict=True))
-    voters = {address: weight for address, weight in weighed.items() if address not in observers}
-    grouped = dict(zip(addresses, per_server("groups", groups, servers, ""), strict=True))
-    quorum = quorum_of(voters, grouped)
-    weightless = frozenset(address for address, weight in voters.items() if weight == 0)
+    quorum, weightless = voters_among(addresses, observers, weights, groups)
     processes: dict[Address, Process] = {
         address: (peer or Peer)(sid, quorum, weightless, current_epoch=epoch, accepted_epoch=promised, last_zxid=zxid)
         for sid, (address, epoch, promised, zxid) in enumerate(
@@ -55,6 +49,18 @@ def cast(
         )
     }
     return Cast(NAME, processes, (), INVARIANTS, Links.FIFO, parameters=parameters, eventually=(everyone_agrees,))
+
+
+def voters_among(
+    addresses: tuple[Address, ...], observers: tuple[Address, ...], weights: Sequence[str], groups: Sequence[str]
+) -> tuple[Quorum, frozenset[Address]]:
+    """The quorum system of the servers that are no observers, and the voters of weight 0. Raises ValueError."""
+    strangers = [address for address in observers if address not in addresses]
+    refuse_unless(not strangers, f"observers names {', '.join(strangers)}; servers are {', '.join(addresses)}")
+    weighed = dict(zip(addresses, numbers("weights", weights, [1] * len(addresses)), strict=True))
+    voters = {address: weight for address, weight in weighed.items() if address not in observers}
+    grouped = dict(zip(addresses, per_server("groups", groups, len(addresses), ""), strict=True))
+    return quorum_of(voters, grouped), frozenset(address for address, weight in voters.items() if weight == 0)
 
 
 def quorum_of(weights: dict[Address, int], groups: dict[Address, str]) -> Quorum:

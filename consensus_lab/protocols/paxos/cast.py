@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, fields
-from functools import cache
-from typing import Any
+from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Cast, Cost, Process, Recurrence
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
-from consensus_lab.kernel.process import is_configuration
+from consensus_lab.kernel.process import constants
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.costs import decision_cost
@@ -140,10 +138,4 @@ class Company:
 
 def configured(kind: type[Process], configuration: dict[str, object]) -> Process:
     """Make a process of this class, with those settings that it declares."""
-    known: Any = kind
-    return kind(**{name: configuration[name] for name in _settings(known)})
-
-
-@cache
-def _settings(kind: Any) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(kind) if is_configuration(field))
+    return kind(**{name: configuration[name] for name in constants(kind)})

@@ -10,9 +10,8 @@ from typing import Any
 from consensus_lab.kernel import Address, Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Quorum
-from consensus_lab.protocols.election.cast import numbers, per_server, quorum_of
+from consensus_lab.protocols.election.cast import numbers, per_server, voters_among
 from consensus_lab.protocols.zab.application import (
-    Application,
     Ask,
     Counter,
     Deeds,
@@ -83,7 +82,7 @@ def cast(
     limits = (init_limit, sync_limit, window, from_disk, counter_limit)
     settings = _checked(Settings(tick_time / 1000, *limits, ticking=bool(ticking)))
     disks = dict(zip(addresses, _disks(servers, application, logs, epochs, accepted), strict=True))
-    quorum, weightless = _voters(addresses, observers, weights, groups)
+    quorum, weightless = voters_among(addresses, observers, weights, groups)
     _check_epochs(quorum, disks)
     return Cast(
         NAME,
@@ -173,17 +172,6 @@ def _wish(application: str, session: int, cxid: int) -> WriteRequest:
     return WriteRequest(session, cxid, operations.get(application, Increment()))
 
 
-def _voters(
-    addresses: tuple[Address, ...], observers: tuple[Address, ...], weights: Sequence[str], groups: Sequence[str]
-) -> tuple[Quorum, frozenset[Address]]:
-    strangers = [address for address in observers if address not in addresses]
-    refuse_unless(not strangers, f"observers names {', '.join(strangers)}; servers are {', '.join(addresses)}")
-    weighed = dict(zip(addresses, numbers("weights", weights, [1] * len(addresses)), strict=True))
-    voters = {address: weight for address, weight in weighed.items() if address not in observers}
-    grouped = dict(zip(addresses, per_server("groups", groups, len(addresses), ""), strict=True))
-    return quorum_of(voters, grouped), frozenset(address for address, weight in voters.items() if weight == 0)
-
-
 # -- casts for measuring costs -----------------------------------------------------------------------------------------
 
 
@@ -253,8 +241,3 @@ def _body(application: str, zxid: Zxid) -> Total | Entered | Done:
     if application == "words":
         return Done(f"old {number}")
     return Entered("old", str(number), number) if application == "map" else Total(number)
-
-
-def blank(application: str = "counter") -> Application:
-    """The application of this name in its first state."""
-    return APPLICATIONS[application]()
