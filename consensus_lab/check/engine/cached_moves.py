@@ -9,13 +9,14 @@ already: from the moves for each single message (`PerMessageMemo`), or from the 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import reduce
+from functools import partial, reduce
 from operator import or_
 from typing import NamedTuple
 
 from consensus_lab.check.engine.fifo_links import Queues
 from consensus_lab.check.engine.local_states import Packet
 from consensus_lab.check.engine.network_encoding import ConnectionChanges
+from consensus_lab.check.engine.packed_state import CachedByPart
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync
 
 Deltas = tuple[int, ...]
@@ -89,23 +90,6 @@ class Memo(NodeMemo):
         if any(isinstance(move.choice, Deliver | Submit | Sync) for move in moves):
             self.acting.add(seen)
         return [move for move in moves if not isinstance(move.choice, Fire)]
-
-
-class JointMemo(dict[int, Adding]):
-    """The same for several parts at once, put together from their memos."""
-
-    def __init__(self, parts: Callable[[int], Iterable[tuple[NodeMemo, int]]]) -> None:
-        self._parts = parts
-
-    def __missing__(self, seen: int) -> Adding:
-        count = 0
-        deltas: Deltas = ()
-        deciding: DecidingMoves = ()
-        for memo, part in self._parts(seen):
-            more = memo[part]
-            count, deltas, deciding = count + more[0], deltas + more[1], deciding + more[2]
-        adding = self[seen] = count, deltas, deciding
-        return adding
 
 
 class PerMessageMemo(NodeMemo):
@@ -214,7 +198,7 @@ class PerConnectionMemo(NodeMemo):
         return patterns
 
 
-Table = NodeMemo | JointMemo
+Table = NodeMemo | CachedByPart[Adding]
 
 
 class Groups:
@@ -254,7 +238,15 @@ class Groups:
 
     def _table(self, nodes: range) -> Table:
         if nodes not in self._tables:
-            self._tables[nodes] = JointMemo(
-                lambda seen: [(self._memos[node], seen & self._masks[node]) for node in nodes]
-            )
+            self._tables[nodes] = CachedByPart(partial(self._joint, nodes))
         return self._tables[nodes]
+
+    def _joint(self, nodes: range, seen: int) -> Adding:
+        """The additions of several nodes at once, put together from their memos."""
+        count = 0
+        deltas: Deltas = ()
+        deciding: DecidingMoves = ()
+        for node in nodes:
+            more = self._memos[node][seen & self._masks[node]]
+            count, deltas, deciding = count + more[0], deltas + more[1], deciding + more[2]
+        return count, deltas, deciding

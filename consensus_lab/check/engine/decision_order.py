@@ -7,28 +7,15 @@ normal form of a trace (Mazurkiewicz, 1977; Anisimov and Knuth, 1979). If no dec
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
+from functools import partial
 
 from consensus_lab.check.engine.freeze import freeze_message
-from consensus_lab.check.engine.packed_state import Field
+from consensus_lab.check.engine.packed_state import CachedByPart, Field
 from consensus_lab.kernel import Decision
 from consensus_lab.kernel.invariant import Commute
 
 DecisionNumbers = tuple[int, ...]
 """Decisions, each as a number."""
-
-
-class OrderChange(dict[int, int]):
-    """The addition of new decisions to a state, by the sequence of earlier decisions."""
-
-    def __init__(self, order: DecisionOrder, decided: DecisionNumbers) -> None:
-        self._order = order
-        self._decided = decided
-
-    def __missing__(self, past: int) -> int:
-        field = self._order.field
-        before = field.read(past)
-        change = self[past] = (self._order.after(before, self._decided) - before) * field.unit
-        return change
 
 
 class DecisionOrder:
@@ -42,13 +29,13 @@ class DecisionOrder:
         self._numbers: dict[Hashable, int] = {}  # of decisions
         self._sequences: list[DecisionNumbers] = [()]
         self._sequence_numbers: dict[DecisionNumbers, int] = {(): 0}
-        self.changes: dict[DecisionNumbers, OrderChange] = {}  # for all decisions that were ever made in one step
+        self.changes: dict[DecisionNumbers, CachedByPart[int]] = {}  # for all decisions ever made in one step
 
     def numbers_of(self, decisions: Iterable[Decision]) -> DecisionNumbers:
         """These decisions as numbers."""
         numbers = tuple(map(self._number, decisions))
         if numbers not in self.changes:
-            self.changes[numbers] = OrderChange(self, numbers)
+            self.changes[numbers] = CachedByPart(partial(self._addition, numbers))
         return numbers
 
     def _number(self, decision: Decision) -> int:
@@ -60,6 +47,10 @@ class DecisionOrder:
     def change(self, state: int, decided: DecisionNumbers) -> int:
         """The addition of these decisions to this state."""
         return self.changes[decided][state & self.field.mask]
+
+    def _addition(self, decided: DecisionNumbers, past: int) -> int:
+        before = self.field.read(past)
+        return (self.after(before, decided) - before) * self.field.unit
 
     def decisions(self, state: int) -> list[Decision]:
         """The decisions of this state, in an order in which they may have been made."""

@@ -7,12 +7,13 @@ proves the claim. Random walks prove nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Protocol
+from typing import Any
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.search import Progress, Search, StateChecker
+from consensus_lab.check.engine.select_engine import Tell
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.sim.chance import Stream
 
@@ -21,17 +22,6 @@ LENGTH = 1_000
 """The longest random walk, if the bound does not say."""
 REPORT_INTERVAL = 100
 """States entered before the search reports its progress again."""
-Tell = Callable[[Progress], None] | None
-
-
-class Order(Protocol):
-    """A search order. Its `str` is a clause of the verdict."""
-
-    def search(
-        self, space: Space, judge: StateChecker, budget: Budget, tell: Tell, roots: Sequence[int] | None
-    ) -> PathSearch:
-        """A search in this order, ready to run."""
-        ...
 
 
 @dataclass(frozen=True)
@@ -62,6 +52,10 @@ class RandomWalks:
 
     def __str__(self) -> str:
         return f"{self.count:,} random walks of seed {self.seed}"
+
+
+Order = DepthFirst | RandomWalks
+"""A search order besides breadth first. Its `str` is a clause of the verdict."""
 
 
 class PathSearch(Search):
@@ -115,16 +109,8 @@ class DepthFirstSearch(PathSearch):
 class RandomWalkSearch(PathSearch):
     """Random walks. States are remembered only to count them."""
 
-    def __init__(
-        self,
-        walks: RandomWalks,
-        space: Space,
-        judge: StateChecker,
-        budget: Budget,
-        tell: Tell = None,
-        roots: Sequence[int] | None = None,
-    ) -> None:
-        super().__init__(space, judge, budget, tell, roots)
+    def __init__(self, walks: RandomWalks, *search: Any) -> None:
+        super().__init__(*search)
         self._walks = walks
         self._chance = Stream.of(walks.seed)
 

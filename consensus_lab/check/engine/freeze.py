@@ -14,7 +14,7 @@ from functools import cache
 from operator import attrgetter
 from typing import Any
 
-from consensus_lab.kernel import Decide, Effect, Process, Send
+from consensus_lab.kernel import Decide, Effect, Node, Process, Send
 from consensus_lab.kernel.process import UNCHANGING, constants, is_hashed_by_value
 
 
@@ -81,6 +81,13 @@ def _freeze_effect(effect: Effect) -> Hashable:
         return Send, effect.to, freeze_message(effect.message)
     assert isinstance(effect, Decide), "nothing else waits for the disk"
     return Decide, freeze_message(effect.value)
+
+
+def freeze_pending(node: Node) -> tuple[Hashable, ...]:
+    """The records that are not durable yet, and the effects that wait for them."""
+    unwritten = tuple(map(freeze_message, node.unwritten))
+    held = tuple((needed - node.synced, freeze_effect(effect)) for needed, effect in node.held)
+    return unwritten, held, node.forced - node.synced
 
 
 def freeze(value: Any) -> Hashable:

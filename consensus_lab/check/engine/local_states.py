@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_process
+from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_pending, freeze_process
 from consensus_lab.check.engine.repeated_steps import NotDeterministic, Repeater
 from consensus_lab.kernel import CLIENT, Address, Cast, Links, Node, Process
 from consensus_lab.kernel.notation import alike
@@ -310,9 +310,5 @@ def rewritten_machine(machine: Machine, rewrite: Callable[[Any], Any], blank: No
 
 def freeze_owed(machine: Machine) -> tuple[Hashable, ...]:
     """The open work of a running machine: records to write, effects that wait for the disk, and running timers."""
-    node = machine.node
-    assert node is not None
-    unwritten = tuple(map(freeze_message, node.unwritten))
-    held = tuple((needed - node.synced, freeze_effect(effect)) for needed, effect in node.held)
-    timers = frozenset(freeze_message(armed.timer) for armed in machine.timers)
-    return unwritten, held, node.forced - node.synced, timers
+    assert machine.node is not None
+    return *freeze_pending(machine.node), frozenset(freeze_message(armed.timer) for armed in machine.timers)

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.bounds import Bound
 from consensus_lab.check.engine.local_states import Packet
-from consensus_lab.check.engine.packed_state import Field, Layout
+from consensus_lab.check.engine.packed_state import RESTING, CachedByPart, Field
 from consensus_lab.kernel import Address, Cast
 
 Link = tuple[Address, Address]
@@ -31,30 +31,32 @@ class Change(NamedTuple):
     connections: tuple[ConnectionChanges, ...] = ()  # the parts of `delta` that depend on what FIFO links hold
 
 
-class ConnectionChanges(dict[int, Change]):
+class ConnectionChanges(CachedByPart[Change]):
     """The effect of one event on the FIFO links between two nodes, by the part of the state under `mask`."""
 
-    __slots__ = ("_find", "mask")
+    __slots__ = ("mask",)
 
     def __init__(self, mask: int, find: Callable[[int], Change]) -> None:
+        super().__init__(find)
         self.mask = mask
-        self._find = find
-
-    def __missing__(self, part: int) -> Change:
-        change = self[part] = self._find(part)
-        return change
 
 
-class StateLayout(Layout):
+class StateLayout:
     """The layout of the states of one search, and which of its fields each node sees."""
 
     def __init__(self, cast: Cast, bound: Bound, packet: Callable[[Address, Address, Any], Packet]) -> None:
         self.cast = cast
         self.bound = bound
-        super().__init__()
+        self.end = RESTING.bit_length()  # where the next field begins
         self.packet = packet  # finds the one packet with this sender, receiver and message
         self.masks = [0 for _ in cast.addresses]  # by node: the fields that it sees
         self.index = {address: node for node, address in enumerate(cast.addresses)}
+
+    def field(self, width: int) -> Field:
+        """A new field of this width in bits."""
+        field = Field(self.end, width)
+        self.end += width
+        return field
 
     def show(self, field: Field, *nodes: Address) -> Field:
         """Let these nodes see this field."""

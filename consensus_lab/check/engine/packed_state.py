@@ -1,4 +1,4 @@
-"""A global state as one integer with a field for each part. `Layout` hands out the fields.
+"""A global state as one integer with a field for each part. `StateLayout` hands out the fields.
 
 A step adds a constant to the integer, so no tuple is built, and equal states are equal integers. New fields are added
 at the upper end as they are needed. A state that was found earlier has 0 in all later fields.
@@ -6,7 +6,10 @@ at the upper end as they are needed. A state that was found earlier has 0 in all
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple, TypeVar
+
+Value = TypeVar("Value")
 
 RESTING = 1
 """Bit 0 belongs to no field. What a claim sees of a state has it set if nothing is in flight (see `state_view`)."""
@@ -32,14 +35,14 @@ class Field(NamedTuple):
         return (state >> self.offset) & ((1 << self.width) - 1)
 
 
-class Layout:
-    """Hands out the fields of a state."""
+class CachedByPart(dict[int, Value]):
+    """A value for each part of a state, worked out when the part is first met."""
 
-    def __init__(self) -> None:
-        self.end = RESTING.bit_length()
+    __slots__ = ("_find",)
 
-    def field(self, width: int) -> Field:
-        """A new field of this width in bits."""
-        field = Field(self.end, width)
-        self.end += width
-        return field
+    def __init__(self, find: Callable[[int], Value]) -> None:
+        self._find = find
+
+    def __missing__(self, part: int) -> Value:
+        found = self[part] = self._find(part)
+        return found

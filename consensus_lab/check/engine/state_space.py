@@ -290,11 +290,3 @@ class Space:
             self._progress[node, seen] = [m.unless_in_flight for m in self.moves(node, seen) if m.is_progress]
         moves = self._progress[node, seen]
         return all(in_flight and all(state & field for field in in_flight) for in_flight in moves)
-
-
-def union(fields: Iterable[Field]) -> int:
-    """The mask of several fields."""
-    mask = 0
-    for field in fields:
-        mask |= field.mask
-    return mask

@@ -25,7 +25,7 @@ from consensus_lab.check.engine.kept import (
 )
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.packed_state import RESTING
-from consensus_lab.check.engine.state_space import LOCAL_BITS, Space, union
+from consensus_lab.check.engine.state_space import LOCAL_BITS, Space
 from consensus_lab.kernel import Address, Cast, Decision, Process
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim.world import lacks
@@ -140,7 +140,7 @@ class StateViewer:
             shown += filter(None, space.used.values())
         if "timeouts" in aspects and space.timeouts:
             shown.append(space.timeouts)
-        self.mask = union(shown)
+        self.mask = sum(field.mask for field in shown)
         self.nodes = [(space.locals.known[address], field.offset) for address, field in space.at.items()]
         self.look: Callable[[LocalState], Hashable] | None = None  # see `learn`
         self.version = 0  # changes when local states that looked the same may not do so any more

@@ -18,7 +18,7 @@ from dataclasses import fields, is_dataclass
 from functools import cache, lru_cache
 from typing import Any, NamedTuple
 
-from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_process
+from consensus_lab.check.engine.freeze import freeze_message, freeze_pending, freeze_process
 from consensus_lab.check.engine.local_states import RuleRaised, ignores
 from consensus_lab.check.fuzz.events import Delivery, DiskSync, Event, NodeCrash, Request, Restart, Timeout, disk_sync
 from consensus_lab.check.incremental.observed import InternedSequence, Item, ObservedNode
@@ -120,7 +120,7 @@ class NodeEngine:
 
     def _state(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
         """The one state that is like this. Raises Unfreezable if its parts cannot be compared."""
-        key = (address, timers, node and (freeze_process(node.process, is_settled=True), _pending(node)))
+        key = (address, timers, node and (freeze_process(node.process, is_settled=True), freeze_pending(node)))
         found = self._states.get(key)
         if found is None:
             found = self._states[key] = NodeState(address, node, timers)
@@ -314,10 +314,3 @@ def _range(low: float, high: float) -> tuple[int, int]:
 def _is_empty(kind: type) -> bool:
     """Whether this is a class of messages without fields, as those of most timers are."""
     return is_dataclass(kind) and not fields(kind)
-
-
-def _pending(node: Node) -> Hashable:
-    """The records that are not durable yet, and the effects that wait for them."""
-    unwritten = tuple(map(freeze_message, node.unwritten))
-    held = tuple((needed - node.synced, freeze_effect(effect)) for needed, effect in node.held)
-    return unwritten, held, node.forced - node.synced

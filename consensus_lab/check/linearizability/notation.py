@@ -24,6 +24,7 @@ from decimal import Decimal
 from typing import Any
 
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Moment, Operation
+from consensus_lab.check.linearizability.timeline import label_of
 from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.notation import parse, render
 from consensus_lab.kernel.trace import BadText
@@ -55,7 +56,7 @@ class HistoryFile:
 
 def write(file: HistoryFile) -> str:
     """The text of a history."""
-    rows = [(op.client, _interval(op), _written(op)) for op in file.history]
+    rows = [(op.client, _interval(op), label_of(op)) for op in file.history]
     widths = [max((len(row[column]) for row in rows), default=0) for column in (0, 1)]
     header = [f"model: {file.model}"] if file.model else []
     header += [f"initial: {render(state)}" for state in file.initial]
@@ -65,10 +66,6 @@ def write(file: HistoryFile) -> str:
 
 def _interval(operation: Operation) -> str:
     return f"{operation.called}..{'' if operation.returned is None else operation.returned}"
-
-
-def _written(operation: Operation) -> str:
-    return operation.call if operation.returned is None else str(operation)
 
 
 def is_history(text: str) -> bool:

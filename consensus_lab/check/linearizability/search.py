@@ -123,10 +123,10 @@ class Linearization:
         required = [i for i, operation in enumerate(operations) if operation.returned is not None]
         self.events = EventList(operations, required)
         self.optional = sorted(set(range(len(operations))) - set(required), key=lambda i: operations[i].called)
-        self.earlier_equals = _earlier_equals(operations, self.optional)
         self._required = len(required)
         self._answers = [UNKNOWN if op.answer is UNKNOWN else freeze(op.answer) for op in operations]
         self._calls = _alike([(op.verb, op.client, freeze(op.arguments)) for op in operations])
+        self.earlier_equals = _earlier_equals(self._calls, self.optional)
         self._observing = {index for index in required if model.observes(operations[index])}
         self._effects: dict[tuple[int, int], tuple[int, Hashable] | None] = {}
         self._states: list[Hashable] = [model.initial]
@@ -248,7 +248,7 @@ def _alike(values: Sequence[Hashable]) -> list[int]:
     return [numbers.setdefault(value, len(numbers)) for value in values]
 
 
-def _earlier_equals(operations: Sequence[Operation], optional: Sequence[int]) -> dict[int, int | None]:
+def _earlier_equals(calls: Sequence[int], optional: Sequence[int]) -> dict[int, int | None]:
     """For each operation that never returned: an equal one that was called before it.
 
     It is no use to choose the later one first.
@@ -256,6 +256,5 @@ def _earlier_equals(operations: Sequence[Operation], optional: Sequence[int]) ->
     latest: dict[Hashable, int] = {}
     earlier_equals: dict[int, int | None] = {}
     for index in optional:
-        call = (operations[index].verb, operations[index].client, freeze(operations[index].arguments))
-        earlier_equals[index], latest[call] = latest.get(call), index
+        earlier_equals[index], latest[calls[index]] = latest.get(calls[index]), index
     return earlier_equals

@@ -56,7 +56,7 @@ def timeline(operations: Iterable[Operation], since: Moment | None = None, width
     If labels would make it wider than `width`, numbers replace them, and the legend explains these.
     """
     ordered = sorted(operations, key=lambda operation: operation.called)
-    labels = [_label(operation) for operation in ordered]
+    labels = [label_of(operation) for operation in ordered]
     shape = _laid_out(ordered, labels, since)
     if shape.width <= width:
         return shape
@@ -70,7 +70,7 @@ def timeline_of(window: Window, width: int = WIDTH) -> Timeline:
     return timeline((*window.before, *window.operations), window.since, width)
 
 
-def _label(operation: Operation) -> str:
+def label_of(operation: Operation) -> str:
     return operation.call if operation.returned is None else str(operation)
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator, Sequence
+from itertools import count
 
 
 def tarjan(successors: Sequence[Sequence[int]]) -> Iterator[list[int]]:
@@ -16,42 +17,32 @@ def tarjan(successors: Sequence[Sequence[int]]) -> Iterator[list[int]]:
     low = array("q", [0]) * size
     on_stack = bytearray(size)
     stack: list[int] = []
-    met = 0
+    met = count(1)
+
+    def enter(number: int) -> tuple[int, Iterator[int]]:
+        order[number] = low[number] = next(met)
+        on_stack[number] = True
+        stack.append(number)
+        return number, iter(successors[number])
+
     for root in range(size):
-        if order[root]:
-            continue
-        work: list[tuple[int, Iterator[int]]] = []
-        met = _enter(root, met, order, low, on_stack, stack)
-        work.append((root, iter(successors[root])))
+        work = [] if order[root] else [enter(root)]
         while work:
-            number, rest = work[-1]
-            child = next((n for n in rest if 0 <= n < size and _matters(n, number, order, low, on_stack)), None)
-            if child is not None:
-                met = _enter(child, met, order, low, on_stack, stack)
-                work.append((child, iter(successors[child])))
-                continue
-            work.pop()
-            if work:
-                low[work[-1][0]] = min(low[work[-1][0]], low[number])
-            if low[number] == order[number]:
-                yield _leave(number, on_stack, stack)
-
-
-def _matters(child: int, number: int, order: array[int], low: array[int], on_stack: bytearray) -> bool:
-    """Whether this successor must be entered. If it is on the stack it closes a cycle, which is noted."""
-    if order[child]:
-        if on_stack[child]:
-            low[number] = min(low[number], order[child])
-        return False
-    return True
-
-
-def _enter(number: int, met: int, order: array[int], low: array[int], on_stack: bytearray, stack: list[int]) -> int:
-    met += 1
-    order[number] = low[number] = met
-    on_stack[number] = True
-    stack.append(number)
-    return met
+            number, children = work[-1]
+            for child in children:
+                if not 0 <= child < size:
+                    continue
+                if not order[child]:
+                    work.append(enter(child))
+                    break
+                if on_stack[child]:  # it closes a cycle
+                    low[number] = min(low[number], order[child])
+            else:
+                work.pop()
+                if work:
+                    low[work[-1][0]] = min(low[work[-1][0]], low[number])
+                if low[number] == order[number]:
+                    yield _leave(number, on_stack, stack)
 
 
 def _leave(number: int, on_stack: bytearray, stack: list[int]) -> list[int]:

@@ -6,7 +6,7 @@ A cycle stands for an endless run. It is repeated in a `World` three times befor
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -148,7 +148,7 @@ def tell_run(cast: Cast, claim: Eventually, bad_run: BadRun, bound: Bound, *, na
         bad_run = replace(bad_run, steps=_kept(bad_run.steps), loop=_kept(bad_run.loop))
     try:
         way, high = _play(cast, World.of(cast), bad_run.steps, 0)
-        laps = _play_loop(cast, way[-1].world if way else World.of(cast), bad_run.loop, high)
+        laps, _ = _play(cast, way[-1].world if way else World.of(cast), bad_run.loop * LAPS, high)
     except Impossible as error:
         raise Disagreement(f"the search found a run that a World cannot repeat: {error}") from None
     shown = WorldTrace((*way, *laps[: 2 * len(bad_run.loop)]))
@@ -174,15 +174,6 @@ def _kept(run: Iterable[TakenStep]) -> tuple[TakenStep, ...]:
             whole.append(TakenStep(Duplicate(taken.choice.sender, taken.choice.to, taken.choice.message), 0))
         whole.append(taken)
     return tuple(whole)
-
-
-def _play_loop(cast: Cast, world: World, loop: Sequence[TakenStep], high: int) -> list[WorldStep]:
-    """The cycle, several times."""
-    laps: list[WorldStep] = []
-    for _ in range(LAPS if loop else 0):
-        taken, high = _play(cast, laps[-1].world if laps else world, loop, high)
-        laps += taken
-    return laps
 
 
 def _play(cast: Cast, world: World, run: Iterable[TakenStep], high: int) -> tuple[list[WorldStep], int]:

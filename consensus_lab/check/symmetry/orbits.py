@@ -11,15 +11,16 @@ then their order makes no difference. Where it does, every order is tried.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from itertools import chain, combinations, groupby, islice, pairwise, permutations, product
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.local_states import LocalState, Packet, freeze_machine, rewritten_machine
 from consensus_lab.check.engine.network_encoding import Link
-from consensus_lab.check.engine.state_space import Space, union
+from consensus_lab.check.engine.packed_state import CachedByPart
+from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.symmetry.symmetric_roles import Family, Names, renamed
 from consensus_lab.kernel import Address, Node, Send
 from consensus_lab.sim import Choice
@@ -45,20 +46,6 @@ def freeze_by_destination(_: Address, machine: Machine) -> Hashable:
     return records, process, unwritten, frozenset((to, tuple(queue)) for to, queue in queues.items()), gap, timers
 
 
-Found = TypeVar("Found")
-
-
-class CachedByPart(dict[int, Found]):
-    """A value for each part of a state, worked out when the part is first met."""
-
-    def __init__(self, find: Callable[[int], Found]) -> None:
-        self._find = find
-
-    def __missing__(self, part: int) -> Found:
-        found = self[part] = self._find(part)
-        return found
-
-
 class Renaming:
     """Replaces names in everything that a space consists of, each thing once."""
 
@@ -82,7 +69,7 @@ class Renaming:
             for (sender, to), cut in space.cuts.items()
             if cut.read(part)
         )
-        counted = part & union(filter(None, (*space.used.values(), space.timeouts)))
+        counted = sum(part & field.mask for field in (*space.used.values(), space.timeouts) if field)
         flying = space.network.encode(packets, [mine.me] if mine.process is None else [])
         return mine.index * space.at[mine.me].unit + flying + sum(cuts) + counted
 
