@@ -265,19 +265,6 @@ def needs_phases(cast: Cast, menu: Sequence[str]) -> bool:
     return cast.service is not None or not MENU.keys() >= set(menu)
 
 
-def play(
-    seed: int,
-    nodes: NodeEngine,
-    claims: ClaimIndex,
-    profile: FaultProfile,
-    *,
-    steps: int = STEPS,
-    trail: list[Pick] | None = None,
-) -> Ending:
-    """Run one seed. Raises ClaimFailed or RuleRaised if it fails."""
-    return _plain(run_on_links_of(nodes.cast)(seed, nodes, claims, profile, steps=steps, trail=trail))
-
-
 def _plain(run: Run) -> Ending:
     """Play a run that has no phases: faults, and then the repair of all of them."""
     start_faults(run)

@@ -5,6 +5,7 @@ Each event knows the `Choice` of a `World` that means the same, which is how a r
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import cache
 from typing import Any, Protocol
 
@@ -47,28 +48,24 @@ class Request(Delivery):
         return Submit(self.to, self.message)
 
 
+@dataclass(slots=True, eq=False)
 class Timeout:
     """A timer of a node fires."""
 
-    __slots__ = ("node", "timer")
-
-    def __init__(self, node: Address, timer: Any) -> None:
-        self.node = node
-        self.timer = timer
+    node: Address
+    timer: Any
 
     @property
     def choice(self) -> Choice:
         return Fire(self.node, self.timer)
 
 
+@dataclass(slots=True, eq=False)
 class DiskSync:
     """All records that a node has written so far become durable, or the first `only` of them."""
 
-    __slots__ = ("node", "only")
-
-    def __init__(self, node: Address, only: int = 0) -> None:
-        self.node = node
-        self.only = only
+    node: Address
+    only: int = 0
 
     @property
     def choice(self) -> Choice:
@@ -79,15 +76,13 @@ disk_sync = cache(DiskSync)
 """The one event for these arguments."""
 
 
+@dataclass(slots=True, eq=False)
 class NodeCrash:
     """A node loses its memory. Of the records that are not durable yet, the disk keeps the first `kept`."""
 
-    __slots__ = ("kept", "node", "torn")
-
-    def __init__(self, node: Address, kept: int, torn: bool) -> None:
-        self.node = node
-        self.kept = kept
-        self.torn = torn  # whether the record after them is half written
+    node: Address
+    kept: int
+    torn: bool  # whether the record after them is half written
 
     @property
     def choice(self) -> Choice:
@@ -98,13 +93,11 @@ node_crash = cache(NodeCrash)
 """The one event for these arguments."""
 
 
+@dataclass(slots=True, eq=False)
 class Restart:
     """A node starts again and reads its journal."""
 
-    __slots__ = ("node",)
-
-    def __init__(self, node: Address) -> None:
-        self.node = node
+    node: Address
 
     @property
     def choice(self) -> Choice:

@@ -8,6 +8,7 @@ for each message and write.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 from consensus_lab.check.fuzz.fault_profile import Rate
 from consensus_lab.check.fuzz.network import ConnectionRun
@@ -202,18 +203,8 @@ class Swizzle:
         heal(run, back)
 
 
-def reset(run: Run) -> None:
-    """Lose a connection between two nodes that are up."""
-    reset_one(run, "reset")
-
-
-def leave_half_open(run: Run) -> None:
-    """The same, but one of the two learns of it only when a cut link is repaired."""
-    reset_one(run, "half-open")
-
-
-def reset_one(run: Run, kind: str) -> None:
-    """Lose the connection of any two nodes that are up."""
+def reset(run: Run, kind: str = "reset") -> None:
+    """Lose the connection of any two nodes that are up. If it is half-open, one learns of that only after a while."""
     up = [me for me, state in run.states.items() if state.process is not None]
     if len(up) > 1 and isinstance(run, ConnectionRun):
         a, b = shuffled(up, run)[:2]
@@ -239,6 +230,6 @@ INJECT: dict[str, Callable[[Run], object]] = {
     "partition": partition,
     "swizzle": Swizzle,
     "reset": reset,
-    "half-open": leave_half_open,
+    "half-open": partial(reset, kind="half-open"),
 }
 """The function for each kind of fault."""

@@ -12,12 +12,11 @@ from hypothesis import strategies as st
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
-from consensus_lab.check.fuzz.campaign import play
 from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
 from consensus_lab.check.fuzz.in_place import NodesInPlace
-from consensus_lab.check.fuzz.network import ConnectionRun, DatagramRun
+from consensus_lab.check.fuzz.network import ConnectionRun, DatagramRun, run_on_links_of
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.fuzz.phases import Phases
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
@@ -164,10 +163,7 @@ def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
 
 
 def ending(cast: Cast, seed: int, engine: type[NodeEngine]) -> Ending:
-    return play(
-        seed,
-        engine(cast),
-        ClaimIndex(cast, cast.invariants, cast.eventually),
-        profile_of(seed, cast, menu_of(cast)),
-        steps=STEPS,
-    )
+    claims, profile = ClaimIndex(cast, cast.invariants, cast.eventually), profile_of(seed, cast, menu_of(cast))
+    run = run_on_links_of(cast)(seed, engine(cast), claims, profile, steps=STEPS)
+    start_faults(run)
+    return run.play()

@@ -9,13 +9,14 @@ import pytest
 
 from consensus_lab.check.fuzz import menu_of
 from consensus_lab.check.fuzz.cached_nodes import CachedNodes
-from consensus_lab.check.fuzz.campaign import play
+from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.fault_profile import profile_of
 from consensus_lab.check.fuzz.in_place import NodesInPlace
 from consensus_lab.check.fuzz.nodes import NodeEngine
 from consensus_lab.check.incremental.monitor import ClaimIndex
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import Pick
+from tests.check.fuzz.runs import play_with_faults
 
 RECORDED = {
     "ping": (267, "4f9fcb138f5f8eae"),
@@ -41,6 +42,7 @@ def test_old_seeds_give_their_old_runs(name: str, engine: type[NodeEngine]) -> N
     for seed in range(1, 13):
         trail: list[Pick] = []
         claims.rebuild()
-        play(seed, engine(cast), claims, profile_of(seed, cast, menu_of(cast)), trail=trail)
+        profile = profile_of(seed, cast, menu_of(cast))
+        play_with_faults(seed, engine(cast), claims, profile, STEPS, trail, to_the_end=True)
         lines += [f"{pick.at} {pick.choice}" for pick in trail]
     assert (len(lines), hashlib.sha256("\n".join(lines).encode()).hexdigest()[:16]) == RECORDED[name]
