@@ -15,10 +15,11 @@ from consensus_lab.check.linearizability import History, Model, Operation
 from consensus_lab.check.linearizability.notation import FORMAT, HistoryFile, is_history, read
 from consensus_lab.check.linearizability.service import ModelService, history_in
 from consensus_lab.kernel import CLIENT, Cast
-from consensus_lab.kernel.effect import Decide, Effect, Send
+from consensus_lab.kernel.client import verb_and_arguments
+from consensus_lab.kernel.effect import Decide, Send
 from consensus_lab.kernel.trace import BadText
-from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Put
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned
+from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.targets import steps_of_target
 from consensus_lab.scenarios.user_files import BadInput, read_text
@@ -43,12 +44,8 @@ class Answer:
     value: Any = None
 
 
-@dataclass(frozen=True)
-class Reading:
-    """The messages and decisions that are calls and answers. `read` returns None for all others."""
-
-    model: str
-    read: Callable[[Any], Call | Answer | None]
+Reading = Callable[[Any], Call | Answer | None]
+"""Tells the messages and decisions that are calls and answers. It returns None for all others."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +66,7 @@ def history_of(steps: Iterable[WorldStep], reading: Reading) -> History:
     """
     operations: dict[Hashable, Operation] = {}
     for moment, event in enumerate(event for step in steps for event in client_events(step)):
-        match reading.read(event):
+        match reading(event):
             case Call(token, client, verb, arguments) if token not in operations:
                 operations[token] = Operation(client, verb, arguments, moment)
             case Answer(token, value) if token in operations and operations[token].returned is None:
@@ -81,9 +78,7 @@ def client_events(step: WorldStep) -> Iterator[Any]:
     """The request submitted in this step, and then the messages to clients and the decisions, in order."""
     if isinstance(step.choice, Submit):
         yield step.choice.request
-    held = {id(effect) for effect in step.held}
-    left: Iterable[Effect] = (*(effect for effect in step.asked if id(effect) not in held), *step.freed)
-    for effect in left:
+    for effect in left(step):
         if isinstance(effect, Decide):
             yield effect.value
         elif isinstance(effect, Send) and effect.to == CLIENT:
@@ -97,25 +92,12 @@ def read_key_value(event: Any) -> Call | Answer | None:
     """Multi-Paxos: its clients announce each request and each answer."""
     match event:
         case Invoked(request):
-            verb, *arguments = called(request.operation)
-            return Call((request.client, request.number), request.client, str(verb), tuple(arguments))
+            verb, arguments = verb_and_arguments(request.operation)
+            verb = "swap" if verb == "put" else verb  # the word of the model `kv`: Put returns the old value
+            return Call((request.client, request.number), request.client, verb, arguments)
         case Returned(request, reply):
             return Answer((request.client, request.number), reply.result)
     return None
-
-
-def called(operation: Put | Add | Get) -> tuple[Any, ...]:
-    """An operation as a call of the model `kv`. Put is `swap`, because it returns the old value."""
-    match operation:
-        case Put(key, value):
-            return "swap", key, value
-        case Add(key, amount):
-            return "add", key, amount
-        case Get(key):
-            return "get", key
-
-
-READINGS = {"multi-paxos": Reading("kv", read_key_value)}
 
 
 # -- by name -----------------------------------------------------------------------------------------------------------
@@ -143,8 +125,7 @@ def _read_off(cast: Cast, steps: Sequence[WorldStep]) -> HistoryFile | ServedHis
         return ServedHistory(
             history_in(each for each in world.decisions if each.node in cast.clients), cast.service.model
         )
-    protocol, reading = cast.protocol, READINGS.get(cast.protocol)
-    if reading is None:
-        known = f"{', '.join(READINGS)}, and of a cast that with_service has made"
-        raise BadInput(f"{protocol} has no calls of clients; histories can be taken from runs of {known}")
-    return HistoryFile(history_of(steps, reading), reading.model)
+    if cast.protocol != "multi-paxos":
+        known = "multi-paxos, and of a cast that with_service has made"
+        raise BadInput(f"{cast.protocol} has no calls of clients; histories can be taken from runs of {known}")
+    return HistoryFile(history_of(steps, read_key_value), "kv")

@@ -39,7 +39,7 @@ from consensus_lab.scenarios.scenario import scenarios_in
 from consensus_lab.scenarios.targets import cast_of, classes_that_play
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text
-from consensus_lab.scenarios.user_modules import line_of, load_module
+from consensus_lab.scenarios.user_modules import classes_in, line_of, load_module
 
 PATIENCE = 60.0  # seconds for the run in another interpreter
 HASH_SEEDS = ("1", "2")
@@ -75,9 +75,7 @@ def untried(target: str, parameters: Parameters = ()) -> list[str]:
         if kind.__module__ == module.__name__
     }
     tried.update(classes_that_play(module))
-    kinds = {name: kind for name, kind in vars(module).items() if isinstance(kind, type)}
-    own = [name for name, kind in kinds.items() if issubclass(kind, Process) and kind.__module__ == module.__name__]
-    return [name for name in own if name not in tried]
+    return [name for name, kind in classes_in(module).items() if issubclass(kind, Process) and name not in tried]
 
 
 def exercise_in(target: str) -> str:

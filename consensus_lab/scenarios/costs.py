@@ -102,9 +102,7 @@ def measure_since(begun: Callable[[Process], bool], steps: Iterable[WorldStep]) 
         if actor is not None and (actor in began or begun(step.world.processes[actor])):
             began.setdefault(actor, step.world.machines[actor].depth)
             counted.append(step)
-    return Cost(
-        messages=messages_by_name(counted).total(),
-        forced=forced_by_node(counted).total(),
+    return measure(counted)._replace(
         delays=max((depth - began[node] for node, depth in decided_at(counted)), default=0),
         round_trips=(deepest(counted[-1].world) - min(began.values())) // 2 if counted else 0,
     )

@@ -9,21 +9,18 @@ from __future__ import annotations
 import typing
 from functools import wraps
 from inspect import iscoroutinefunction
-from types import FunctionType, ModuleType, NoneType, UnionType
+from types import FunctionType, NoneType, UnionType
 from typing import Any
 
 from consensus_lab.kernel.failure import WrongReturn
 from consensus_lab.kernel.notation import render
 
 
-def check_returned_values(module: ModuleType) -> None:
-    """Let each class that a module defines check what its overriding methods return."""
-    for kind in list(vars(module).values()):
-        if isinstance(kind, type) and kind.__module__ == module.__name__:
-            for name, method in list(vars(kind).items()):
-                due = _promised(kind, name) if isinstance(method, FunctionType) else ()
-                if due:
-                    setattr(kind, name, _checked(method, due))
+def check_returned_values(kind: type) -> None:
+    """Let a class check what its overriding methods return."""
+    for name, method in list(vars(kind).items()):
+        if isinstance(method, FunctionType) and (due := _promised(kind, name)):
+            setattr(kind, name, _checked(method, due))
 
 
 def _promised(kind: type, name: str) -> tuple[type, ...]:

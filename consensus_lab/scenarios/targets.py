@@ -129,10 +129,8 @@ def _named_in_file(target: str) -> Playing | None:
         return "zookeeper", ((RECIPE, quoted(target)),)
     if isinstance(found, type):
         raise BadInput(f"{name} cannot be run: it is not a Process, and has no method 'cast'")
-    recipes = ", ".join(recipes_in(module))
-    raise BadInput(
-        f"{file} has no class {name!r}; it has {classes_in(module)}" + f"; its recipes are {recipes}" * bool(recipes)
-    )
+    classes, recipes = ", ".join(classes_in(module)) or "none", ", ".join(recipes_in(module))
+    raise BadInput(f"{file} has no class {name!r}; it has {classes}" + f"; its recipes are {recipes}" * bool(recipes))
 
 
 def _in_file(target: str) -> Playing | None:
@@ -152,9 +150,7 @@ def _in_file(target: str) -> Playing | None:
 
 def classes_that_play(module: Any) -> Iterator[str]:
     """The names of the classes that a module defines and that have a role in a protocol."""
-    for name, kind in vars(module).items():
-        if isinstance(kind, type) and kind.__module__ == module.__name__ and plays(kind):
-            yield name
+    return (name for name, kind in classes_in(module).items() if plays(kind))
 
 
 def plays(kind: type) -> bool:

@@ -20,7 +20,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from types import FrameType
 from typing import NoReturn
@@ -38,11 +38,9 @@ IDLE = 5.0
 _INNERMOST: ContextVar[_Watch | None] = ContextVar("innermost", default=None)
 
 
-@contextmanager
-def time_limit(seconds: float) -> Iterator[None]:
+def time_limit(seconds: float) -> AbstractContextManager[None]:
     """Raise TimeLimit in this block after this much processor time."""
-    with rule_limit(in_all=seconds, roles=()):
-        yield
+    return rule_limit(in_all=seconds, roles=())
 
 
 @contextmanager
@@ -134,9 +132,7 @@ def _is_collecting(frame: FrameType | None) -> bool:
 
 
 def too_long(seconds: float) -> str:
-    if seconds == 1:
-        return "it ran for 1 second; is there a loop that never ends?"
-    return f"it ran for {seconds:g} seconds; is there a loop that never ends?"
+    return f"it ran for {seconds:g} {'second' if seconds == 1 else 'seconds'}; is there a loop that never ends?"
 
 
 def call_of(frame: FrameType | None, roles: tuple[type, ...] = (Process,)) -> FrameType | None:

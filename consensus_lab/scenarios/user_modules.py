@@ -97,7 +97,8 @@ class UserModules(Loader):
             raise BadInput(f"{path}{line_of(error, file)}: {type(error).__name__}: {what}") from error
         finally:
             self._running.pop()
-        check_returned_values(user_module.module)
+        for kind in classes_in(user_module.module).values():
+            check_returned_values(kind)
         self._loaded[file] = user_module
         return user_module
 
@@ -188,7 +189,7 @@ def load_class(reference: str) -> type:
     found = getattr(module, name, None)
     if isinstance(found, type):
         return found
-    known = "" if module is None else f"; {place} has {classes_in(module)}"
+    known = "" if module is None else f"; {place} has {', '.join(classes_in(module)) or 'none'}"
     raise BadInput(f"a class is written FILE.py:CLASS, and {reference!r} names none{known}")
 
 
@@ -220,10 +221,10 @@ def recipes_in(module: ModuleType) -> list[str]:
     return [name for name, value in vars(module).items() if is_recipe(value) and value.__module__ == module.__name__]
 
 
-def classes_in(module: ModuleType) -> str:
-    """``MyAcceptor, MyLearner``: the classes that a file defines, for a message."""
+def classes_in(module: ModuleType) -> dict[str, type]:
+    """The classes that a file defines, by name."""
     kinds = {name: kind for name, kind in vars(module).items() if isinstance(kind, type)}
-    return ", ".join(name for name, kind in kinds.items() if kind.__module__ == module.__name__) or "none"
+    return {name: kind for name, kind in kinds.items() if kind.__module__ == module.__name__}
 
 
 def _module_of(place: str) -> ModuleType | None:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from consensus_lab.analysis.histories import Answer, Call, Reading, called, history_of
+from consensus_lab.analysis.histories import Answer, Call, history_of, read_key_value
 from consensus_lab.check.linearizability import HistoryRuling, Recorder, judge
 from consensus_lab.check.linearizability.models import KeyValue, Register
 from consensus_lab.cli import main
@@ -87,9 +87,6 @@ def read(said: Any) -> Call | Answer | None:
     return None
 
 
-READING = Reading("register", read)
-
-
 def cast(reader: Address) -> Cast:
     """Writes go to s1, reads to `reader`."""
     requests = (("s1", Write(1, 10)), (reader, Read(2)), ("s1", Write(3, 30)), (reader, Read(4)))
@@ -98,22 +95,22 @@ def cast(reader: Address) -> Cast:
 
 def test_one_copy_is_linearizable_in_every_schedule() -> None:
     for seed in range(30):
-        history = history_of(play(World.of(cast("s1")), Seeded(seed)), READING)
+        history = history_of(play(World.of(cast("s1")), Seeded(seed)), read)
         assert len(history) == 4
         assert judge(history, Register()).ruling is HistoryRuling.LINEARIZABLE
 
 
 def test_a_backup_that_answers_reads_is_not() -> None:
     """The write was acknowledged before the backup heard of it."""
-    history = history_of(steps_of(cast("s2"), Submit("s1", Write(1, 10)), Sync("s1"), Submit("s2", Read(2))), READING)
+    history = history_of(steps_of(cast("s2"), Submit("s1", Write(1, 10)), Sync("s1"), Submit("s2", Read(2))), read)
     assert [str(operation) for operation in history] == ["write(10)", "read()"]
     assert judge(history, Register()).ruling is HistoryRuling.VIOLATED
 
 
 def test_an_answer_counts_when_it_leaves_and_not_while_it_waits_for_the_disk() -> None:
     steps = steps_of(cast("s1"), Submit("s1", Write(1, 10)), Submit("s1", Read(2)), Sync("s1"))
-    assert [operation.returned for operation in history_of(steps[:2], READING)] == [None, None]
-    assert [operation.returned for operation in history_of(steps, READING)] == [2, 3]
+    assert [operation.returned for operation in history_of(steps[:2], read)] == [None, None]
+    assert [operation.returned for operation in history_of(steps, read)] == [2, 3]
 
 
 def steps_of(cast: Cast, *choices: Choice) -> list[WorldStep]:
@@ -175,8 +172,9 @@ def test_a_run_on_real_processes_is_recorded_as_its_clients_see_it() -> None:
     with Cluster(protocol("multi-paxos").cast(clients=2, wishes=()), watch=watch) as cluster:
         for operation in calls:
             for client in ("c1", "c2"):
-                verb, *arguments = called(operation)
-                recorder.called(client, verb, *arguments)
+                call = read_key_value(words.Invoked(words.Request(client, 1, operation)))
+                assert isinstance(call, Call)
+                recorder.called(client, call.verb, *call.arguments)
                 cluster.submit(client, words.Call(operation))
             cluster.wait_for(all_answered, "both clients are answered")
     assert len(recorder.history) == 6

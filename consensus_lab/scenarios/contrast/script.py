@@ -179,18 +179,6 @@ class Performance:
         return len(self.world.journal(me)) > len(self.start.journal(me))
 
 
-def leader_alone_has_decided(performance: Performance) -> bool:
-    return performance.deciders == {performance.leader}
-
-
-def another_has_decided(performance: Performance) -> bool:
-    return bool(performance.deciders - {performance.leader})
-
-
-def leader_has_written(performance: Performance) -> bool:
-    return performance.has_written(performance.leader)
-
-
 def another_has_written(performance: Performance) -> bool:
     return any(performance.has_written(me) for me in performance.world.machines if me != performance.leader)
 
@@ -205,10 +193,14 @@ def _waiting(sentence: str, holds: Callable[[Performance], bool]) -> Beat:
 BEATS: dict[str, Beat] = {
     "ask the leader": Performance.ask,
     "ask another": Performance.ask_another,
-    "wait until the leader has written": _waiting("the leader has written", leader_has_written),
+    "wait until the leader has written": _waiting("the leader has written", lambda run: run.has_written(run.leader)),
     "wait until another has written": _waiting("another has written", another_has_written),
-    "wait until the leader has decided": _waiting("the leader alone has decided", leader_alone_has_decided),
-    "wait until one other has decided": _waiting("one other has decided", another_has_decided),
+    "wait until the leader has decided": _waiting(
+        "the leader alone has decided", lambda run: run.deciders == {run.leader}
+    ),
+    "wait until one other has decided": _waiting(
+        "one other has decided", lambda run: bool(run.deciders - {run.leader})
+    ),
     "wait until nothing is owed": Performance.finish,
     "crash the leader": Performance.crash,
     "cut off the leader": Performance.cut_off,
