@@ -92,6 +92,13 @@ class Megabytes(Finite):
 SEED = click.IntRange(0, 10**MOST_DIGITS - 1)
 """A seed, with as many digits as a scenario file allows."""
 
+cast_option = click.option(
+    "--cast", "parameters", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
+)
+coverage_option = click.option(
+    "--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did."
+)
+
 
 def refuse_unwritable(path: Path) -> None:
     """Raise BadInput if this file cannot be written. Changes nothing."""

@@ -6,7 +6,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 import click
@@ -25,14 +24,14 @@ from consensus_lab.check.liveness.eventually import Eventually
 from consensus_lab.check.liveness.fairness import FAIRNESS, Fairness
 from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.cli import begun, example
-from consensus_lab.cli.arguments import Megabytes, ScenarioName, Seconds, Target
+from consensus_lab.cli.arguments import Megabytes, ScenarioName, Seconds, Target, cast_option, coverage_option
 from consensus_lab.cli.lint import refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.difference_from_library import first_difference
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import in_clauses
 from consensus_lab.scenarios.targets import cast_of, steps_of_target
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -82,9 +81,7 @@ class WithHeadings(click.Command):
     ),
 )
 @click.argument("target", type=Target())
-@click.option(
-    "--cast", "parameters", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
-)
+@cast_option
 @click.option("--crashes", type=click.IntRange(min=0), default=0, help="Most crashes in a run (0).")
 @click.option("--losses", type=click.IntRange(min=0), default=0, help="Most lost messages (0).")
 @click.option("--duplicates", type=click.IntRange(min=0), default=0, help="Most messages that arrive twice (0).")
@@ -134,7 +131,7 @@ class WithHeadings(click.Command):
 @click.option(
     "--after", type=ScenarioName(), metavar="STORY", help="Begin the search where this scenario or trace ends."
 )
-@click.option("--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did.")
+@coverage_option
 @click.option("--states", type=click.IntRange(min=1), default=2_000_000, help="Most states to search (2,000,000).")
 @click.option("--seconds", type=Seconds(min=0, min_open=True), default=60, help="Time limit (60).")
 @click.option("--memory", type=Megabytes(min=0, min_open=True), help="Memory limit in megabytes.")
@@ -152,7 +149,7 @@ def command(target: str, parameters: str, coverage: bool, **options: Any) -> Non
     refuse_nondeterministic(target)
     try:
         with watching() if coverage else nullcontext() as reached, ProgressLine() as line, rule_limit():
-            verdict = exploration.judge(claim, partial(show, line) if line.visible else None)
+            verdict = exploration.judge(claim, (lambda now: line.show(live(now))) if line.visible else None)
     except (Unfreezable, NotDeterministic, Disagreement) as error:
         raise BadInput(str(error)) from None
     heading, _, rest = in_clauses(str(verdict)).partition("\n")
@@ -178,20 +175,19 @@ def prepared(target: str, parameters: str, options: dict[str, Any]) -> tuple[Exp
     try:
         asked = {name: options.pop(name) for name in ("eventually", "fairness", "blocked")}
         order, seed, after = (options.pop(name) for name in ("order", "seed", "after"))
-        reductions = {"symmetry": options.pop("symmetry"), "partial_order": options.pop("partial_order")}
+        symmetry, partial_order = options.pop("symmetry"), options.pop("partial_order")
         recover = not options.pop("fail_stop")
         played = cast_of(target, read_parameters(parameters), search=not any(options[fault] for fault in FAULTS))
         exploration = explore(played, recover=recover, **options)
         exploration = replace(exploration, budget=exploration.budget.started(begun()))
         exploration = ordered(continued(exploration, after), order, seed)
-        exploration = reduced(exploration, **reductions)
+        exploration = exploration.symmetric() if symmetry else exploration
+        exploration = exploration.partially_ordered() if partial_order else exploration
         if asked["eventually"] is not None and exploration.bound.steps is not None:
             raise BadInput("--eventually checks runs without end: leave out --steps")
-        if asked["eventually"] is not None and (exploration.order or after or any(reductions.values())):
+        if asked["eventually"] is not None and (exploration.order or after or exploration.reduction):
             raise BadInput("--eventually does not go with --order, --after, --symmetry or --partial-order")
         return exploration, claimed(exploration.cast, **asked)
-    except BadText as error:
-        raise BadInput(str(error)) from None
     except ValueError as error:
         raise error if isinstance(error, BadInput) else BadInput(str(error)) from None
 
@@ -207,12 +203,6 @@ def continued(exploration: Exploration, after: str | None) -> Exploration:
         return exploration.after(steps)
     except (Impossible, RuleFailed) as error:
         raise BadInput(f"the search cannot begin where {after} ends: {error}") from None
-
-
-def reduced(exploration: Exploration, symmetry: bool, partial_order: bool) -> Exploration:
-    """Switch on reductions of the search. Raises ValueError if they do not fit the other options."""
-    exploration = exploration.symmetric() if symmetry else exploration
-    return exploration.partially_ordered() if partial_order else exploration
 
 
 def ordered(exploration: Exploration, order: str, seed: int | None) -> Exploration:
@@ -235,11 +225,6 @@ def claimed(cast: Cast, eventually: str | None, fairness: Fairness, blocked: boo
     if fairness != "message":
         raise BadInput("--fairness needs --eventually")
     return goals.never_blocked(cast) if blocked else Always(cast.invariants)
-
-
-def show(line: ProgressLine, progress: Progress) -> None:
-    """Put the figures of the search into the progress line."""
-    line.show(live(progress))
 
 
 def live(progress: Progress) -> str:

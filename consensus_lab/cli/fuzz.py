@@ -35,13 +35,13 @@ from consensus_lab.check.fuzz.schedules import usual_schedule
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement
 from consensus_lab.cli import begun, example, fail
-from consensus_lab.cli.arguments import SEED, Seconds, Target
+from consensus_lab.cli.arguments import SEED, Seconds, Target, cast_option, coverage_option
 from consensus_lab.cli.lint import refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast, Invariant
-from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.targets import cast_of
@@ -75,9 +75,7 @@ class Spent(Exception):
     )
 )
 @click.argument("target", type=Target())
-@click.option(
-    "--cast", "parameters", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
-)
+@cast_option
 @click.option("--seeds", type=click.IntRange(min=1), default=1_000, help="Number of seeds, from 1 on (1,000).")
 @click.option("--seed", type=SEED, help="Run only this seed.")
 @click.option("--faults", metavar="KINDS", help=f"Kinds of faults: {', '.join(KINDS)}; or none.")
@@ -99,7 +97,7 @@ class Spent(Exception):
 )
 @click.option("--shrink/--no-shrink", default=True, help="Remove unnecessary steps from a failing run (yes).")
 @click.option("--shortest", is_flag=True, help="Also search for the shortest failing run with the same faults.")
-@click.option("--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did.")
+@coverage_option
 def command(
     target: str,
     parameters: str,
@@ -127,7 +125,7 @@ def command(
     2: invalid input. 3: inconclusive, a limit was reached or no node ever decided.
     """
     since = begun()
-    cast = cast_to_fuzz(target, parameters)
+    cast = cast_of(target, read_parameters(parameters))
     refuse_nondeterministic(target)
     numbers: Sequence[int] = [seed] if seed is not None else range(1, seeds + 1)
     with watching() if coverage else nullcontext() as reached:
@@ -221,14 +219,6 @@ def refuse_unless_a_majority_suffices(cast: Cast) -> None:
             "Leave the option out. A cast makes that promise with a service, or with\n"
             "@invariant(..., of_a_majority=True) on each of its claims about the end."
         )
-
-
-def cast_to_fuzz(target: str, parameters: str) -> Cast:
-    """The cast. Raises BadInput for an invalid target or invalid parameters."""
-    try:
-        return cast_of(target, read_parameters(parameters))
-    except BadText as error:
-        raise BadInput(str(error)) from None
 
 
 def kinds(words: str | None) -> list[str] | None:

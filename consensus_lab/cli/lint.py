@@ -10,9 +10,9 @@ import click
 from consensus_lab.analysis.linting import lint, near, read_own, untried
 from consensus_lab.check.lint import Finding, is_nondeterministic
 from consensus_lab.cli import example
-from consensus_lab.cli.arguments import Target
+from consensus_lab.cli.arguments import Target, cast_option
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
 
@@ -25,9 +25,7 @@ from consensus_lab.scenarios.user_files import BadInput
     )
 )
 @click.argument("target", type=Target())
-@click.option(
-    "--cast", "parameters", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
-)
+@cast_option
 def command(target: str, parameters: str) -> None:
     """Find hidden inputs of a process, which make it impossible to check and replay.
 
@@ -40,10 +38,7 @@ def command(target: str, parameters: str) -> None:
 
     Exit code 0: nothing was found. 1: something was found. 2: invalid input.
     """
-    try:
-        words = read_parameters(parameters)
-    except BadText as error:
-        raise BadInput(str(error)) from None
+    words = read_parameters(parameters)
     findings = lint(target, words)
     show(findings)
     for name in untried(target, words):

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import example, fail, listing
-from consensus_lab.cli.arguments import SEED, OutputFile, ScenarioName, write
+from consensus_lab.cli.arguments import SEED, OutputFile, ScenarioName, coverage_option, write
 from consensus_lab.cli.report import list_violations, print_coverage, print_result, print_steps
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.sentences import translated
@@ -77,7 +77,7 @@ ONLY_SIMULATED = (
     help=f"With --picker: the number of steps ({PICKED}). Else the limit for a 'run' line ({MOST_STEPS:,}).",
 )
 @click.option("--rounds", is_flag=True, help="Print a picture of the state for each round, instead of the steps.")
-@click.option("--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did.")
+@coverage_option
 @click.option("--quiet", "-q", is_flag=True, help="Print the result only.")
 def command(
     scenario: str,

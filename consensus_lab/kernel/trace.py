@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.kernel.bad_input import BadInput, cited
 from consensus_lab.kernel.cast import Cast, cast_words, protocol_reference
 from consensus_lab.kernel.effect import Append, CancelTimer, Decide, Effect, Force, Note, Send, SetTimer
 from consensus_lab.kernel.message import value
@@ -135,7 +135,7 @@ class Record:
     captions: dict[int, list[str]] = field(default_factory=dict)
 
 
-class BadText(ValueError):
+class BadText(BadInput):
     """A file that cannot be read. The text says which line is wrong and what was expected there."""
 
     def __init__(self, sentence: str, line: int | None = None) -> None:

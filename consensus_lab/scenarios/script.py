@@ -220,7 +220,7 @@ def _interpret(words: dict[str, tuple[int, str]], where: str) -> TextScript:
         cast_words = [(word, located(text, folder)) for word, text in read_parameters(value("cast"))]
         name, own = protocol_with(located(value("protocol"), folder))
         cast = make_cast(name, [*cast_words, *own])
-    except (BadInput, BadText) as error:
+    except BadInput as error:
         known = "cast" if isinstance(error, BadCast | BadText) else "protocol"
         raise ScriptError(where, words.get(known, words["protocol"])[0], str(error)) from None
     try:

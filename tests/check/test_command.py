@@ -84,10 +84,10 @@ def test_depth_first_search_can_prove_and_random_walks_cannot() -> None:
 
 
 def test_an_interrupt_keeps_the_figures_and_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(line: progress_line.ProgressLine, progress: Progress) -> None:
+    def interrupt(progress: Progress) -> str:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(check, "show", interrupt)
+    monkeypatch.setattr(check, "live", interrupt)
     monkeypatch.setattr(progress_line, "is_terminal", lambda stream: True)
     shown = invoke("two-phase-commit", "--crashes", "1")
     assert shown.exit_code == 3
