@@ -87,16 +87,12 @@ class Chance:
 
         return unit
 
-    def happens(self, probability: float, *purpose: str | int) -> bool:
-        """Whether something with this probability happens."""
-        return probability > 0 and self.unit(*purpose) < probability
-
     def below(self, count: int, *purpose: str | int) -> int:
         """A whole number from 0 to count - 1."""
         return int(self.unit(*purpose) * count)
 
     def odds(self, probabilities: Mapping[str, float]) -> Odds:
-        """``happens(probability, what, number)`` for several things at once, and for many numbers."""
+        """Whether ``unit(what, number) < probability``, for several things at once, and for many numbers."""
         things = tuple([(what, likely) for what, likely in probabilities.items() if likely > 0])
         return Odds(things, [self._before((what,)) for what, _ in things])
 
@@ -127,8 +123,8 @@ class Odds:
     """Says which things happen for a number, such as the faults of a step.
 
     It draws for a block of numbers and for all things at once, side by side in one long number. One subtraction
-    compares all draws with their bounds, and leaves a bit for each of the few that say yes. `Chance.happens` gives the
-    same answers, one at a time.
+    compares all draws with their bounds, and leaves a bit for each of the few that say yes. `Chance.unit` gives the
+    same draws, one at a time.
     """
 
     def __init__(self, things: tuple[tuple[str, float], ...], purposes: Sequence[int]) -> None:

@@ -19,7 +19,7 @@ def test_a_draw_is_the_same_whenever_it_is_made(seed: int, purpose: list[str | i
 def test_several_draws_at_once_are_the_same_as_one_by_one(seed: int, likely: dict[str, float], start: int):
     odds, chance = Chance(seed).odds(likely), Chance(seed)
     for number in range(start, start + 20):
-        assert list(odds.of(number)) == [what for what in likely if chance.happens(likely[what], what, number)]
+        assert list(odds.of(number)) == [what for what in likely if chance.unit(what, number) < likely[what]]
 
 
 @given(seeds, st.text(max_size=8), st.integers(0, 2**40))
@@ -44,9 +44,8 @@ def test_random_numbers_depend_on_each_word_and_on_their_order():
 
 def test_a_coin_shows_heads_as_often_as_it_should():
     chance = Chance(3)
-    assert not any(chance.happens(0.0, "coin", n) for n in range(100))
-    assert all(chance.happens(1.0, "coin", n) for n in range(100))
-    assert 250 < sum(chance.happens(0.3, "coin", n) for n in range(1000)) < 350
+    assert all(0.0 <= chance.unit("coin", n) < 1.0 for n in range(100))
+    assert 250 < sum(chance.unit("coin", n) < 0.3 for n in range(1000)) < 350
 
 
 @given(seeds, st.integers(1, 100), purposes)

@@ -229,14 +229,6 @@ class Run(Agenda, ABC):
         """The time at which all disks have done what they have begun."""
         return max((at for at, _, action, _ in self._heap if action in (Run.sync, Run.fail_to_sync)), default=self.now)
 
-    def check_the_end(self) -> None:
-        """Raise ClaimFailed for a claim about the end that does not hold now."""
-        claims = self.claims
-        claims.expect_the_end()
-        claims.check()
-        if claims.missing:
-            raise ClaimFailed(claims.missing[min(claims.missing)])
-
     def take(self, me: Address, event: Event) -> None:
         """Let an event happen to a node."""
         if self.trail is not None:

@@ -134,7 +134,8 @@ class Storms:
             end = run.now + self.patience
             while len(trail) < steps:
                 if not self._advance(run, end):
-                    run.check_the_end()
+                    if violation := run.claims.unfulfilled():
+                        raise ClaimFailed(violation)
                     return
         finally:
             run.close()

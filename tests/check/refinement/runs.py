@@ -82,7 +82,7 @@ class Wanderer:
         chance = Chance(self.seed)
         moves = [move for move in world.moves() for _ in range(self.weight(move))]
         moves += [mending for mending in every_fault(world, ("recover",)) for _ in range(3)]
-        strikes = not moves or chance.happens(self.faults, "fault", world.steps)
+        strikes = not moves or chance.unit("fault", world.steps) < self.faults
         possible = list(every_fault(world, ("crash", "reset"))) if strikes else []
         possible = possible or moves
         return Pick(possible[chance.below(len(possible), "which", world.steps)])
