@@ -132,7 +132,9 @@ def _is_collecting(frame: FrameType | None) -> bool:
 
 
 def too_long(seconds: float) -> str:
-    return f"it ran for {seconds:g} {'second' if seconds == 1 else 'seconds'}; is there a loop that never ends?"
+    if seconds == 1:  # two whole sentences, so that each has its translation
+        return "it ran for 1 second; is there a loop that never ends?"
+    return f"it ran for {seconds:g} seconds; is there a loop that never ends?"
 
 
 def call_of(frame: FrameType | None, roles: tuple[type, ...] = (Process,)) -> FrameType | None:
