@@ -3,14 +3,18 @@
 from itertools import chain, combinations
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.kernel.quorum import (
+    Grid,
     Hierarchical,
     Majority,
     Quorum,
     Weighted,
+    disjoint_pair,
+    meet,
+    minimal_quorums,
 )
 
 NAMES = ("a", "b", "c", "d", "e", "f")
@@ -20,7 +24,7 @@ memberships = st.integers(1, 5).map(lambda count: NAMES[:count])
 @st.composite
 def quorums(draw: st.DrawFn) -> Quorum:
     members = draw(memberships)
-    kind = draw(st.sampled_from(["majority", "flexible", "weighted", "hierarchical"]))
+    kind = draw(st.sampled_from(["majority", "flexible", "weighted", "grid", "hierarchical"]))
     if kind == "majority":
         return Majority(frozenset(members))
     if kind == "flexible":
@@ -28,11 +32,14 @@ def quorums(draw: st.DrawFn) -> Quorum:
     if kind == "weighted":
         weights = draw(st.lists(st.integers(0, 4), min_size=len(members), max_size=len(members)).filter(any))
         return Weighted.of(dict(zip(members, weights, strict=True)))
-    groups: dict[str, dict[str, int]] = {}
-    for member in members:
-        groups.setdefault(draw(st.sampled_from("xyz")), {})[member] = draw(st.integers(0, 3))
-    weighs = any(weight for group in groups.values() for weight in group.values())
-    return Hierarchical.of(groups if weighs else {"x": dict.fromkeys(members, 1)})
+    if kind == "hierarchical":
+        groups: dict[str, dict[str, int]] = {}
+        for member in members:
+            groups.setdefault(draw(st.sampled_from("xyz")), {})[member] = draw(st.integers(0, 3))
+        weighs = any(weight for group in groups.values() for weight in group.values())
+        return Hierarchical.of(groups if weighs else {"x": dict.fromkeys(members, 1)})
+    width = draw(st.integers(1, len(members)))
+    return Grid(tuple(members[start : start + width] for start in range(0, len(members), width)))
 
 
 def subsets(members: frozenset[str]) -> list[frozenset[str]]:
@@ -45,8 +52,25 @@ def every_quorum(quorum: Quorum) -> list[frozenset[str]]:
     return [voters for voters in subsets(quorum.members) if quorum.reached(voters)]
 
 
-def meet(one: Quorum, other: Quorum) -> bool:
-    return all(a & b for a in every_quorum(one) for b in every_quorum(other))
+@settings(max_examples=200)
+@given(quorums(), quorums())
+def test_do_these_two_meet_agrees_with_brute_force(one: Quorum, other: Quorum):
+    by_force = all(a & b for a in every_quorum(one) for b in every_quorum(other))
+    assert meet(one, other) is by_force
+    witness = disjoint_pair(one, other)
+    assert (witness is None) is by_force
+    if witness is not None:
+        assert one.reached(witness[0])
+        assert other.reached(witness[1])
+        assert not witness[0] & witness[1]
+
+
+@given(quorums())
+def test_a_set_is_a_quorum_exactly_when_it_contains_a_minimal_one(quorum: Quorum):
+    smallest = minimal_quorums(quorum)
+    for voters in subsets(quorum.members):
+        assert quorum.reached(voters) is any(minimal <= voters for minimal in smallest)
+    assert not any(one < other for one in smallest for other in smallest)
 
 
 @given(quorums())
@@ -82,7 +106,7 @@ def test_weight_counts_and_a_member_of_weight_0_never_matters():
     heavy = Weighted.of({"a": 3, "b": 1, "c": 1, "d": 0})
     assert heavy.reached({"a"})
     assert not heavy.reached({"b", "c", "d"})
-    assert all("a" in voters for voters in every_quorum(heavy))
+    assert minimal_quorums(heavy) == (frozenset({"a"}),)
 
 
 def test_exactly_half_of_the_weight_is_not_enough():
@@ -95,13 +119,21 @@ def test_weights_that_make_no_sense_are_refused(weights: dict[str, int]):
         Weighted.of(weights)
 
 
+def test_a_grid_quorum_is_a_whole_row_and_one_of_every_row():
+    grid = Grid((("a", "b"), ("c", "d"), ("e", "f")))
+    assert grid.reached({"a", "b", "c", "f"})
+    assert not grid.reached({"a", "b", "c"}), "no one of the last row"
+    assert not grid.reached({"a", "c", "e"}), "no whole row"
+    assert meet(grid, grid)
+
+
 def test_a_hierarchical_quorum_is_a_majority_of_the_groups_each_by_a_majority_of_its_weight():
     """ZooKeeper's own example: three groups of three, of which four servers can speak for all nine."""
     groups = {name: {f"{name}{number}": 1 for number in (1, 2, 3)} for name in "abc"}
     quorum = Hierarchical.of(groups)
     assert quorum.reached({"a1", "a2", "b1", "b3"})
     assert not quorum.reached({"a1", "a2", "a3", "b1", "c1"})
-    assert min(map(len, every_quorum(quorum))) == 4
+    assert min(map(len, minimal_quorums(quorum))) == 4
     assert meet(quorum, quorum)
 
 

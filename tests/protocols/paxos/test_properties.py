@@ -1,14 +1,13 @@
 """Whatever happens, in any order, to any cast: every invariant holds; and once all is mended, every learner learns."""
 
 from collections.abc import Callable
-from itertools import combinations
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.quorum import Majority
+from consensus_lab.kernel.quorum import Majority, meet
 from consensus_lab.protocols.paxos import LEARNING, RETRY, cast
 from consensus_lab.protocols.paxos.learner import Learner
 from consensus_lab.protocols.paxos.messages import Propose
@@ -109,7 +108,4 @@ def test_the_quorums_of_a_cast_meet_exactly_if_they_are_more_than_all_together(s
             made = cast(1, size, promise_quorum=promises, accept_quorum=acceptances).processes
             quorums = made["p1"].promise_quorum, made["l1"].accept_quorum
             assert all(isinstance(quorum, Majority) for quorum in quorums)
-            one, other = quorums
-            sets = (set(some) for count in range(size + 1) for some in combinations(one.members, count))
-            are_apart = any(one.reached(some) and other.reached(other.members - some) for some in sets)
-            assert are_apart == (promises + acceptances <= size)
+            assert meet(*quorums) == (promises + acceptances > size)
