@@ -16,7 +16,7 @@ from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
-from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import in_clauses
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol
@@ -114,7 +114,7 @@ seconds = click.option(
 @shared
 def seeds(target: str, words: str, seeds: int, **options: Any) -> None:
     """Run many random seeds, as "consensus-lab fuzz" does, and list those that violate an invariant."""
-    common = common_to(target, words)
+    common = common_row(target, words)
     try:
         with rule_limit():
             switched_on(cast_of(target, read_parameters(words)))
@@ -141,7 +141,7 @@ def bounds(target: str, words: str, states: int, seconds: float, **options: Any)
     ranges = {name: numbers(name, options.pop(name)) for name in BOUNDS}
     grid = {name: chosen for name, chosen in ranges.items() if chosen}
     items = [dict(zip(grid, each, strict=True)) for each in product(*grid.values())]
-    common = common_to(target, words)
+    common = common_row(target, words)
     if not cast_of(target, read_parameters(words), search=True).invariants:
         raise BadInput("there is nothing to check: the cast claims no invariants")
     carry_out(Work("bounds", common | {"states": states, "seconds": seconds}), items, options)
@@ -221,14 +221,6 @@ def submissions(
     items, kept = handed_in(paths), KeptResults(resume, common) if resume else None
     left = items if kept is None else kept.left(items)
     carry_out(Work("submissions", common), left, options, batch=1, kept=kept, ignored=passed_over(paths))
-
-
-def common_to(target: str, words: str) -> dict[str, Any]:
-    """What all checks share. Raises BadInput for an invalid target."""
-    try:
-        return common_row(target, words)
-    except BadText as error:
-        raise BadInput(str(error)) from None
 
 
 def numbers(name: str, text: str) -> list[int]:
