@@ -92,11 +92,11 @@ def test_each_line_gets_an_answer(tmp_path: Path, line: str, answer: str) -> Non
 @pytest.mark.parametrize("word", ["start", "restart", "resume"])
 def test_the_word_leader_does_not_bring_back_the_one_that_was_killed(tmp_path: Path, monkeypatch, word: str) -> None:
     running, output = {1, 2, 3}, list[str]()
+    ensemble = LocalEnsemble(tmp_path, 3, say=output.append)
+    ensemble.prepare()
     monkeypatch.setattr(ServerProcess, "runs", property(lambda server: server.sid in running))
     monkeypatch.setattr(ServerProcess, "kill", lambda server: running.remove(server.sid))
     monkeypatch.setattr(ServerProcess, "start", lambda server: output.append("started"))
-    ensemble = LocalEnsemble(tmp_path, 3, say=output.append)
-    ensemble.prepare()
     for leader, line in (3, "kill leader"), (2, f"{word} leader"):
         for sid, server in ensemble.servers.items():
             server.role = "leader" if sid == leader else "follower"
