@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.serve.configuration.settings import DEFAULTS, KINDS
 from consensus_lab.zookeeper.serve.configuration.value_kinds import DEFAULT, FLAG, PORT_OR_NONE, Kind, choice, number
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.ensemble.config import Ensemble
+    from consensus_lab.zookeeper.serve.ensemble.config import EnsembleConfig
 
 QUORUM_KEYS: dict[str, Kind | None] = {
     "initLimit": number(1),
@@ -80,7 +80,7 @@ class Config:
     path: Path | None = None
     initial: str = ""
     places: Mapping[str, str] = field(default_factory=dict)
-    ensemble: Ensemble | None = None  # None: a standalone server
+    ensemble: EnsembleConfig | None = None  # None: a standalone server
     remarks: tuple[str, ...] = ()
 
     def place(self, key: str) -> str:

@@ -24,7 +24,7 @@ SERVER = re.compile(r"server\.[0-9]+")
 
 
 @dataclass(frozen=True)
-class Ensemble:
+class EnsembleConfig:
     """The settings of an ensemble and of this server in it. Limits are in ticks."""
 
     sid: int
@@ -47,7 +47,7 @@ class Ensemble:
         return self.membership.members[self.sid]
 
 
-def read_ensemble(given: Mapping[str, Property], data_dir: Path, *, extended: bool = False) -> Ensemble | None:
+def read_ensemble(given: Mapping[str, Property], data_dir: Path, *, extended: bool = False) -> EnsembleConfig | None:
     """Return the ensemble that these keys describe, or None for a standalone server. Raises BadInput.
 
     `extended` is the value of extendedTypesEnabled.
@@ -74,7 +74,7 @@ def read_ensemble(given: Mapping[str, Property], data_dir: Path, *, extended: bo
     where = lines[0][1].where
     init, sync = required(given, "initLimit", where), required(given, "syncLimit", where)
     connect = read(given["connectToLearnerMasterLimit"], number()) if "connectToLearnerMasterLimit" in given else 0
-    return Ensemble(
+    return EnsembleConfig(
         sid,
         membership,
         init,

@@ -16,7 +16,7 @@ from consensus_lab.zookeeper.quorum.membership import Member, read_member
 from consensus_lab.zookeeper.serve.configuration.properties import Property, read_properties
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.configuration.value_kinds import folder, listening_host
-from consensus_lab.zookeeper.serve.ensemble.config import Ensemble
+from consensus_lab.zookeeper.serve.ensemble.config import EnsembleConfig
 
 ABOUT_SERVERS = re.compile(r"(server|group|weight)\.|version$")
 WITHOUT_DOT = re.compile(r"(group|weight)(?!\.)")
@@ -59,7 +59,7 @@ def read_dynamic(dynamic: Property) -> list[Property]:
     return found
 
 
-def with_own_client_address(settings: Settings, given: Iterable[Property], ensemble: Ensemble | None) -> Settings:
+def with_own_client_address(settings: Settings, given: Iterable[Property], ensemble: EnsembleConfig | None) -> Settings:
     """The settings with the address for clients from this server's line, unless clientPort says it already.
 
     In an ensemble the line counts, because it is what the other servers know. The two must then agree. Raises BadInput.
@@ -80,7 +80,7 @@ def with_own_client_address(settings: Settings, given: Iterable[Property], ensem
     return replace(settings, client_port=port, client_port_address=address)
 
 
-def own_line(values: Mapping[str, Property], ensemble: Ensemble | None) -> tuple[Property, Member] | None:
+def own_line(values: Mapping[str, Property], ensemble: EnsembleConfig | None) -> tuple[Property, Member] | None:
     """This server's line. A standalone server may have the only one, or none. Raises BadInput."""
     lines = [item for item in values.values() if item.key.startswith("server.")]
     for item in lines:

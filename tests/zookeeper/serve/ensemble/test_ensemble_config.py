@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.config import Config, read_config
-from consensus_lab.zookeeper.serve.ensemble.config import Ensemble
+from consensus_lab.zookeeper.serve.ensemble.config import EnsembleConfig
 
 THREE = ("server.1=a:2888:3888", "server.2=b:2888:3888", "server.3=c:2888:3888")
 REQUIRED = "quorum.auth.serverRequireSasl=true"
@@ -23,7 +23,7 @@ def config_of(folder: Path, *lines: str, myid: str | None = "2") -> Config:
     return read_config(path)
 
 
-def ensemble_of(folder: Path, *lines: str, myid: str | None = "2") -> Ensemble:
+def ensemble_of(folder: Path, *lines: str, myid: str | None = "2") -> EnsembleConfig:
     ensemble = config_of(folder, *lines, myid=myid).ensemble
     assert ensemble is not None
     return ensemble
