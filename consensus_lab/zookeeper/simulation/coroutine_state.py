@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import gc
 import types
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
@@ -121,7 +121,7 @@ class ValueFreezer:
         return code, frame.f_lasti, frozenset(bound), parts
 
     def _function(self, value: types.FunctionType) -> Hashable:
-        return value.__code__, self._all((value.__defaults__, value.__kwdefaults__, value.__closure__))
+        return value.__code__, self._all((value.__defaults__, value.__kwdefaults__, value.__closure__, vars(value)))
 
     def _cell(self, value: types.CellType) -> Hashable:
         try:
@@ -159,14 +159,16 @@ def _slots(kind: type) -> list[str]:
 
 PARTS: dict[type, Callable[[ValueFreezer, Any], Hashable]] = {
     **dict.fromkeys((str, int, bytes, float), lambda self, value: repr(value)),  # subclasses of these
-    **dict.fromkeys((tuple, list, deque), ValueFreezer._all),
+    **dict.fromkeys((tuple, list), ValueFreezer._all),
     **dict.fromkeys((set, frozenset), ValueFreezer._in_any_order),
     **dict.fromkeys(FRAMES, ValueFreezer._frame),
+    deque: lambda self, value: (value.maxlen, self._all(value)),
+    defaultdict: lambda self, value: (self.freeze(value.default_factory), self._all(value.items())),
     dict: lambda self, value: self._all(value.items()),
     types.MethodType: lambda self, value: self._all((value.__func__, value.__self__)),
     types.BuiltinFunctionType: lambda self, value: (value.__qualname__, self.freeze(value.__self__)),
     types.FunctionType: ValueFreezer._function,
     types.CellType: ValueFreezer._cell,
-    partial: lambda self, value: self._all((value.func, value.args, value.keywords)),
-    BaseException: lambda self, value: self._all((value.args, value.__cause__)),
+    partial: lambda self, value: self._all((value.func, value.args, value.keywords, vars(value))),
+    BaseException: lambda self, value: self._all((value.args, value.__cause__, vars(value))),
 }

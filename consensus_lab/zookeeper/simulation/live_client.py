@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Hashable
 from contextvars import copy_context
 from itertools import count
+from operator import itemgetter
 from typing import Any
 
 from consensus_lab.kernel import Disconnected, Start
@@ -94,6 +95,7 @@ class LiveClient:
         self._restarted: PendingAnswer | None = None
         self._context = copy_context()
         self._context.run(OBSERVER.set, self)
+        self._at_start = {**self._context, **vars(self.zk)}
         self._begin_outcome()
         if session:
             self.send_thread.greet(0.0)
@@ -312,8 +314,15 @@ class LiveClient:
             tuple(self._packet(packet, freezer) for packet in (*self.cnxn.pending_queue, *self.cnxn.outgoing_queue)),
             self._watchers(freezer),
             freezer.freeze((self._sleeping, self._turn, self._writing, self._restarted)),
+            freezer.freeze(self._stored_by_recipe()),
         )
         return self.view(), (hidden, self.me, self.connection, self._greeting, self._answered, self.cnxn.last_zxid)
+
+    def _stored_by_recipe(self) -> tuple[tuple[str, Any], ...]:
+        """What the recipe keeps outside its frames: in attributes of `zk`, and in context variables."""
+        places: list[tuple[Any, Any]] = [*self._context.items(), *vars(self.zk).items()]
+        changed = (each for each in places if self._at_start.get(each[0], each) is not each[1])
+        return tuple(sorted(((getattr(place, "name", place), value) for place, value in changed), key=itemgetter(0)))
 
     @staticmethod
     def _packet(packet: Packet, freezer: ValueFreezer) -> Hashable:

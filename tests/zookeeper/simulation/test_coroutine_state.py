@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import gc
 import re
+from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import nullcontext
+from contextvars import ContextVar
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -106,6 +109,11 @@ HIDING: dict[str, Callable[[int], object]] = {
     "a keyword's default": lambda number: lambda *, given=number: given,
     "an attribute of an error": lambda number: [marked(ValueError, number)],
     "an attribute of a list": lambda number: marked(Marked, number),
+    "an attribute of a function": lambda number: marked(lambda: lambda: None, number),
+    "an attribute of a partial": lambda number: marked(lambda: partial(print), number),
+    "an attribute of the base of errors": lambda number: [marked(BaseException, number)],
+    "the limit of a deque": lambda number: deque(maxlen=number),
+    "the factory of a dict": lambda number: defaultdict(lambda: number),
 }
 
 
@@ -223,6 +231,31 @@ def test_a_search_stays_right_where_the_collector_shows_less(poor_collector: Vis
     merges = poor_collector is Visibility.NO_POSITIONS  # each time that the inner loop has ended
     with nullcontext() if merges else pytest.raises(NotProved):
         explore(cast(1, recipe=polls, bare=True, expiries=0), states=50).always(claims.alone)
+
+
+TRIES = ContextVar("tries")
+
+
+async def counts_on_the_client(zk: Any) -> None:
+    zk.tries = 0
+    while zk.tries < 3:
+        zk.tries += 1
+        await again(zk.exists, "/")
+    await takes_no_lock(zk)
+
+
+async def counts_in_the_context(zk: Any) -> None:
+    TRIES.set(0)
+    while TRIES.get() < 3:
+        TRIES.set(TRIES.get() + 1)
+        await again(zk.exists, "/")
+    await takes_no_lock(zk)
+
+
+@pytest.mark.parametrize("recipe", [counts_on_the_client, counts_in_the_context])
+def test_a_search_sees_a_counter_outside_the_frames(recipe: Callable[..., Any]) -> None:
+    with pytest.raises(Falsified):
+        explore(cast(recipe=recipe, bare=True, expiries=0)).always(claims.alone)
 
 
 def test_the_probes_notice_if_built_in_classes_are_not_recognised(monkeypatch: pytest.MonkeyPatch) -> None:
