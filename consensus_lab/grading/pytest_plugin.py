@@ -32,7 +32,7 @@ from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.projects.guards import GUARDS, guarding
 from consensus_lab.grading.promises import HYPOTHESIS
-from consensus_lab.grading.same_marks.control import suspect_error
+from consensus_lab.grading.same_marks.control import suspect_error, typo_in
 from consensus_lab.grading.same_marks.imports import import_ahead, import_from_source
 from consensus_lab.grading.same_marks.plain_pytest import PlainRun
 from consensus_lab.grading.schedules import Adversary
@@ -276,7 +276,9 @@ class Ledger:
             error, is_submission = call.excinfo.value, self.guard.callers.is_submission
             frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
             report.unjudged = isinstance(error, NotJudged) and not any(map(is_submission, frames))
-            if not isinstance(error, NotJudged):
+            if typo := typo_in(str(item.path), error):
+                report.unjudged, report.headline = True, typo
+            elif not isinstance(error, NotJudged):
                 report.suspect = suspect_error(error, str(item.path), item.config.option.lab_exercise, is_submission)
         report.no_class = call.excinfo.value.kind if call.excinfo and isinstance(call.excinfo.value, NoClass) else ""
         return report

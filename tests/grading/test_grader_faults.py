@@ -23,7 +23,7 @@ from consensus_lab.grading.promises.backlog import works_off
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.same_marks import probes
-from consensus_lab.grading.same_marks.control import our_answer
+from consensus_lab.grading.same_marks.control import our_answer, typo_in
 from consensus_lab.grading.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 
@@ -89,6 +89,19 @@ def test_a_bug_in_a_test_is_not_judged_in_any_report_and_keeps_the_progress(grad
 def test_an_error_that_the_submission_causes_is_its_failure(graded, rule: str, second: str):
     report, passed = graded(rule)
     assert ([result.status for result in report.results], passed) == (["fail", second], set())
+
+
+@pytest.mark.parametrize(
+    ("line", "is_typo"),
+    [("no_such_name", True), ("lesson.titel", True), ("answer.doubled", False), ("nothing.items", False)],
+)
+def test_a_misspelt_name_in_a_test_needs_no_control_run(line: str, is_typo: bool):
+    """An attribute that the student's object or result lacks may be the student's mistake."""
+    names = {"lesson": Lesson(Path()), "answer": type("Answer", (Lesson,), {})(Path()), "nothing": None}
+    with pytest.raises((NameError, AttributeError)) as raised:
+        exec(compile(line, "test_exercise.py", "exec"), names)
+    assert ("test_exercise.py, line 1" in typo_in("test_exercise.py", raised.value)) is is_typo
+    assert typo_in("other_tests.py", raised.value) == ""
 
 
 def broken(folder: Path, monkeypatch: pytest.MonkeyPatch, code: str) -> None:

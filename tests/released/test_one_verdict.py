@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
-from consensus_lab.grading.same_marks.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON
+from consensus_lab.grading.same_marks.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON, STOPPED
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
 pytestmark = pytest.mark.long
@@ -53,6 +53,11 @@ def test_a_folder_of_0_2_0_fails_the_tests_that_its_copy_lacks(tmp_path: Path):
 def test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail(tmp_path: Path):
     code, output = plain(Path(shutil.copytree(STORED, tmp_path / "lesson")), "-k", "CarefulReader")
     assert (code, "0 of 4 in all" in output, "has no exercise CarefulReader" in output) == (0, True, True)
+
+
+def test_a_run_that_stops_at_a_failure_says_that_points_are_missing(tmp_path: Path):
+    code, output = plain(start(find_lesson("00"), tmp_path / "mine").exercise.parent, "-x", "-k", "SendingCaller")
+    assert (code, STOPPED in output) == (1, True)
 
 
 def test_a_copy_from_windows_is_the_same_copy_and_gets_the_graders_hash_seed(solved: Workbook):

@@ -32,6 +32,20 @@ FAULT = (
     "not judged: this test fails without your code, too, so the fault is in the grader or in a library ({error}). "
     "Install consensus-lab again, or tell your teacher."
 )
+TYPO = "not judged: the lesson's test has a mistake ({file}, line {number}: {error}). Tell your teacher."
+
+
+def typo_in(tests: str, error: BaseException) -> str:
+    """The sentence for an error that no answer can cause, so that no control run is needed; else empty. A line of the
+    tests uses a name that does not exist, or that an object of the grader does not have.
+    """
+    for cause in _causes(error):
+        owners = type(cause.obj).__mro__[:-1] if isinstance(cause, AttributeError) else ()
+        is_graders = bool(owners) and all(each.__module__.startswith("consensus_lab.grading.") for each in owners)
+        if (is_graders or type(cause) is NameError) and _is_in(_innermost(cause), tests):
+            number = traceback.extract_tb(cause.__traceback__)[-1].lineno
+            return tr(TYPO, file=Path(tests).name, number=number, error=f"{type(cause).__name__}: {cause}")
+    return ""
 
 
 def suspect_error(error: BaseException, tests: str, submission: str, is_submission: Callable[[FrameType], bool]) -> str:

@@ -40,6 +40,7 @@ DIFFERS = (
 )
 NOT_IN_THE_LESSON = "Tests with points that are not the lesson's have failed, and do not count. 'pytest -rx' shows why."
 IN_THIS_PROCESS = "These tests ran in pytest's own process, so 'consensus-lab grade' may give other points."
+STOPPED = "pytest has stopped at a failure, so the points of later tests are missing here."
 DEBUGS = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 
 
@@ -168,6 +169,8 @@ class PlainRun:
         is_all_left_out = self._ledger.left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
         if not self._is_judged or is_all_left_out:
             session.exitstatus = ExitCode.INCONCLUSIVE
+        if session.shouldfail:
+            self._notes.append(tr(STOPPED))
         counted = filter(self._is_lessons, getattr(session, "items", ()))
         self._ledger.entries = {item.nodeid: self._ledger.entries[item.nodeid] for item in counted}
 
