@@ -95,7 +95,7 @@ class LiveClient:
         self._restarted: PendingAnswer | None = None
         self._context = copy_context()
         self._context.run(OBSERVER.set, self)
-        self._at_start = {**self._context, **vars(self.zk)}
+        self._at_start: dict[Any, Any] = {**self._context, **vars(self.zk)}
         self._begin_outcome()
         if session:
             self.send_thread.greet(0.0)
