@@ -72,7 +72,8 @@ class Answer(asyncio.Future[Any], metaclass=_NotCachedForWait):
         """`if zk.exists(path):` is always true. This only warns, since a program may also ask `if call:` of a
         variable that holds a call or None.
         """
-        warnings.warn(f"{FORGOTTEN}, as in `if await zk.exists(path):`", RuntimeWarning, stacklevel=2)
+        if not sys._getframe(1).f_globals.get("__name__", "").startswith("asyncio."):  # the repr of a task asks, too
+            warnings.warn(f"{FORGOTTEN}, as in `if await zk.exists(path):`", RuntimeWarning, stacklevel=2)
         return True
 
     def set_exception(self, error: type | BaseException, /) -> None:

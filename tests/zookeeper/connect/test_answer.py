@@ -82,3 +82,14 @@ def test_to_close_an_answer_cancels_it_and_a_field_of_its_result_asks_for_await(
 def test_an_except_that_was_written_for_kazoo_holds() -> None:
     with pytest.raises(kazoo.exceptions.NoNodeError):
         raise NoNodeError("/a")
+
+
+def test_printing_the_task_of_a_call_gives_no_warning(recwarn: pytest.WarningsRecorder):
+    async def main() -> None:
+        task = asyncio.create_task(answer := Answer())
+        repr(task)
+        answer.set_result(1)
+        await task
+
+    asyncio.run(main())
+    assert not recwarn.list
