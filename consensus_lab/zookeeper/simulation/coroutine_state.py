@@ -75,7 +75,7 @@ class ValueFreezer:
         kind: type = type(value)
         if kind in PLAIN:
             return kind, value
-        if isinstance(value, LEAVES):
+        if isinstance(value, LEAVES) and not _is_local_class(value):
             return value
         if id(value) in self._seen:
             return self._seen[id(value)]
@@ -84,9 +84,9 @@ class ValueFreezer:
             self._kept.append(value)
         for base in kind.__mro__:
             if base in PARTS:
-                return kind, PARTS[base](self, value), None if kind is base else self._attributes(value)
+                return kind, PARTS[base](self, value), None if base in (kind, type) else self._attributes(value)
         if not any(map(_is_built_in, kind.__mro__[:-1])):
-            return kind, self._attributes(value)
+            return self.freeze(kind), self._attributes(value)
         if kind.__name__ in VIEWS and (viewed := gc.get_referents(value)):
             return kind, self._all(viewed)
         if kind.__name__.endswith("iterator"):
@@ -123,6 +123,11 @@ class ValueFreezer:
     def _function(self, value: types.FunctionType) -> Hashable:
         return value.__code__, self._all((value.__defaults__, value.__kwdefaults__, value.__closure__, vars(value)))
 
+    def _class(self, value: type) -> Hashable:
+        """A class that a function has made may be that function's variable. Its methods and Python's own parts stay."""
+        named = (each for each in vars(value).items() if not each[0].startswith(("__", "_abc_")))
+        return value, self._all(each for each in named if not hasattr(each[1], "__get__"))
+
     def _cell(self, value: types.CellType) -> Hashable:
         try:
             return self.freeze(value.cell_contents)
@@ -134,6 +139,10 @@ class ValueFreezer:
         parts = dict(getattr(value, "__dict__", {}))
         parts |= {name: getattr(value, name) for name in _slots(kind) if hasattr(value, name)}
         return tuple((name, self.freeze(part)) for name, part in sorted(parts.items()))
+
+
+def _is_local_class(value: object) -> bool:
+    return isinstance(value, type) and "<locals>" in value.__qualname__
 
 
 def _may_be_in_a_loop(value: Any, code: types.CodeType, bound: dict[str, Any], held: list[Any]) -> bool:
@@ -168,6 +177,7 @@ PARTS: dict[type, Callable[[ValueFreezer, Any], Hashable]] = {
     types.MethodType: lambda self, value: self._all((value.__func__, value.__self__)),
     types.BuiltinFunctionType: lambda self, value: (value.__qualname__, self.freeze(value.__self__)),
     types.FunctionType: ValueFreezer._function,
+    type: ValueFreezer._class,
     types.CellType: ValueFreezer._cell,
     partial: lambda self, value: self._all((value.func, value.args, value.keywords, vars(value))),
     BaseException: lambda self, value: self._all((value.args, value.__cause__, vars(value))),

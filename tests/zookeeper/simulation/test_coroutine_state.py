@@ -252,7 +252,17 @@ async def counts_in_the_context(zk: Any) -> None:
     await takes_no_lock(zk)
 
 
-@pytest.mark.parametrize("recipe", [counts_on_the_client, counts_in_the_context])
+async def counts_in_a_class(zk: Any) -> None:
+    class Tries:
+        number = 0
+
+    while Tries.number < 3:
+        Tries.number += 1
+        await again(zk.exists, "/")
+    await takes_no_lock(zk)
+
+
+@pytest.mark.parametrize("recipe", [counts_on_the_client, counts_in_the_context, counts_in_a_class])
 def test_a_search_sees_a_counter_outside_the_frames(recipe: Callable[..., Any]) -> None:
     with pytest.raises(Falsified):
         explore(cast(recipe=recipe, bare=True, expiries=0)).always(claims.alone)
