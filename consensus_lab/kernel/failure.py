@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import dis
 import inspect
+import sysconfig
 import traceback
 from collections.abc import Iterable
+from functools import cache
 from traceback import FrameSummary
 from types import CodeType, FunctionType
 from typing import Any
@@ -42,19 +44,32 @@ def describe_failure(process: Process, rule: str, happening: str, error: BaseExc
     return f"rule {rule} raised {what}{where}{_suspects(process, frame)}"
 
 
+@cache
+def is_users_file(file: str) -> bool:
+    """Whether code is neither ours, nor Python's, nor that of another installed package."""
+    ours = __file__.rpartition("kernel")[0]
+    return not file.startswith((ours, *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")), "<"))
+
+
+def last_own_line(error: BaseException, files: set[str]) -> FrameSummary | None:
+    """The last line that ran in these files, or in a file of the user's that it called, such as a helper."""
+    found, is_inside = None, False
+    for frame in traceback.extract_tb(error.__traceback__):
+        is_inside = frame.filename in files or (is_inside and is_users_file(frame.filename))
+        found = frame if is_inside else found
+    return found
+
+
 def where_raised(process: Process, rule: str, error: BaseException) -> FrameSummary | None:
     """The last line that ran in the file of the code that the process was given, of its class, or of the rule.
 
     Code of the library may have called that line, or may have been called by it and raised.
     """
-    frames = traceback.extract_tb(error.__traceback__)
     given = getattr(process, "given_code", ())
     for methods in (given, vars(type(process)).values(), [getattr(type(process), rule, None)]):
-        files = files_of(methods)
-        own = [frame for frame in frames if frame.filename in files]
-        if own:
-            break
-    return next(reversed(own or frames), None)
+        if own := last_own_line(error, files_of(methods)):
+            return own
+    return next(reversed(traceback.extract_tb(error.__traceback__)), None)
 
 
 def stranger(to: Address, addresses: Iterable[Address], process: Process, rule: Rule | None) -> ValueError:

@@ -6,15 +6,14 @@ the script fails, the result says how far it came, and why. It raises only if a 
 
 from __future__ import annotations
 
-import sysconfig
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import ModuleType
 
-import consensus_lab
 from consensus_lab.kernel import Cast, Violation
+from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.kernel.typed_text import version_in
@@ -34,7 +33,6 @@ from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
 
 Script = Callable[[Stage], None]
-NOT_OWN = (str(Path(consensus_lab.__file__).parent), *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")), "<")
 """Beginnings of the paths of files that the user did not write: ours, and those of Python and its packages."""
 SPOKEN = (Impossible, BadChoice, BadClaim, Diverged, Unmet, RuleFailed)
 """Errors whose text is a sentence. Others are reported with the name of their class."""
@@ -116,7 +114,7 @@ def doing(stop: KeyboardInterrupt, taken: int) -> str:
     frames = list(traceback.walk_tb(stop.__traceback__))
     choice = next((frame.f_locals["choice"] for frame, _ in frames if frame.f_code is World.step.__code__), None)
     at = f"at step {taken + 1}, '{choice}'" if choice is not None else f"after {taken} steps"
-    own = [(frame.f_code, line) for frame, line in frames[1:] if not frame.f_code.co_filename.startswith(NOT_OWN)]
+    own = [(frame.f_code, line) for frame, line in frames[1:] if is_users_file(frame.f_code.co_filename)]
     where = f", in {own[-1][0].co_qualname} ({own[-1][0].co_filename}, line {own[-1][1]})" if own else ""
     return f"interrupted {at}{where}"
 

@@ -72,7 +72,7 @@ def graded(tmp_path: Path, warm):
 def test_a_bug_in_a_test_is_not_judged_in_any_report_and_keeps_the_progress(graded):
     report, passed = graded("return n + n")
     assert ([result.status for result in report.results], passed) == (["pass", "unjudged"], {"Adder"})
-    assert "the fault is in the grader or in a library (KeyError: 'six')" in json.loads(gradescope(report))["output"]
+    assert "the fault is in the test or in a library (KeyError: 'six')" in json.loads(gradescope(report))["output"]
     assert len(ElementTree.fromstring(junit(report)).findall(".//error")) == 1
 
 

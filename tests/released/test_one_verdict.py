@@ -77,3 +77,23 @@ def test_the_students_own_tests_run_and_earn_nothing(solved: Workbook, debugged:
     assert "PASSED test_exercise.py::test_without_points" in output
     assert "test_with_points - it is a class" in output
     assert NOT_IN_THE_LESSON in output
+
+
+def test_a_copy_that_does_not_load_costs_no_points(solved: Workbook):
+    solved.exercise.with_name("test_exercise.py").write_text("def (", "utf-8")
+    code, output = plain(solved.exercise.parent, "-k", "SendingCaller")
+    assert (code, "2 of 2 in all" in output, "test_exercise.py: SyntaxError" in output) == (0, True, True)
+
+
+def test_a_folder_without_answers_is_bad_input(solved: Workbook):
+    solved.exercise.unlink()
+    code, output = plain(solved.exercise.parent)
+    assert (code, output.count("cannot read")) == (2, 1)
+
+
+def test_an_error_in_a_helper_is_reported_at_the_helpers_line(solved: Workbook):
+    solved.exercise.with_name("helper.py").write_text("def send():\n    return misspelt\n", "utf-8")
+    rule = "class SendingCaller(SendingCaller):\n    def send_request(self, *given):\n        helper.send()\n"
+    solved.write(f"{solved.text}\nimport helper\n{rule}")
+    messages = [result.message for result in grade(solved, only="SendingCaller").results]
+    assert all("helper.py, line 2" in message for message in messages), messages

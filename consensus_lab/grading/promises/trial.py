@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import traceback
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import groupby
@@ -23,7 +22,7 @@ from consensus_lab.grading.findings import (
 )
 from consensus_lab.grading.printing import Printed
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of
+from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.user_files import BadInput
@@ -132,11 +131,11 @@ class Trial:
         if isinstance(error, TimeLimit | WrongReturn):
             return translated(str(error))
         files = files_of(vars(self.kind).values())
-        own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename in files]
+        own = last_own_line(error, files)
         raised = f"{type(error).__name__}: {error}".removesuffix(": ")
         if not own:
             return tr("the code that called it could not go on with what it returned or left ({error}).", error=raised)
-        place = tr("{file}, line {number}", file=Path(own[-1].filename).name, number=own[-1].lineno)
+        place = tr("{file}, line {number}", file=Path(own.filename).name, number=own.lineno)
         return tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
 
     def _look(self, headline: str) -> Iterator[str]:

@@ -29,8 +29,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 
 FAULT = (
-    "not judged: this test fails without your code, too, so the fault is in the grader or in a library ({error}). "
-    "Install consensus-lab again, or tell your teacher."
+    "not judged: this test fails without your code, too, so the fault is in the test or in a library ({error}). "
+    "Tell your teacher; for a lesson of the course, install consensus-lab again."
 )
 TYPO = "not judged: the lesson's test has a mistake ({file}, line {number}: {error}). Tell your teacher."
 

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
@@ -64,6 +64,8 @@ class PlainRun:
         try:
             book = Workbook(lesson_of(exercise), _near(exercise))
         except BadInput as error:  # `grade` refuses this file
+            if not exercise.exists():
+                raise parent.CollectError(str(error)) from None
             self._notes += [str(error), tr(IN_THIS_PROCESS)]
             return None
         if _is_debugged(parent.config, exercise):
@@ -74,6 +76,9 @@ class PlainRun:
         shipped = book.lesson.folder / LESSON_TESTS
         if shipped.resolve() != module_path.resolve():
             module.obj = self._in_place_of(module, book)
+        elif isinstance(cause := _loaded(module), str):
+            self._not_judged(why_not_started(book.lesson, Events(), cause))
+            module.obj = ModuleType(LESSON_TESTS)
         return module
 
     def _in_place_of(self, copy: pytest.Module, book: Workbook) -> ModuleType:
@@ -86,7 +91,9 @@ class PlainRun:
         if read_text(copy.path, "replace").splitlines() == book.lesson.read(LESSON_TESTS).splitlines():
             return tests
         self._notes.append(tr(DIFFERS))
-        own: ModuleType = copy.obj
+        if isinstance(own := _loaded(copy), str):
+            self._notes.append(f"{_near(copy.path)}: {own}")
+            return tests
         self._copies[copy.path] = own.__name__
         merged = ModuleType(tests.__name__)
         vars(merged).update(vars(own) | vars(tests))
@@ -187,6 +194,14 @@ class PlainRun:
             terminalreporter.write_line(tr("{earned:>4g} of {worth:<4g} in all", earned=got, worth=of))
         for sentence in dict.fromkeys([*self._ledger.left_out, *self._notes]):
             terminalreporter.write_line(sentence)
+
+
+def _loaded(tests: pytest.Module) -> ModuleType | str:
+    """The module, or the error that has ended its import."""
+    try:
+        return cast(ModuleType, tests.obj)
+    except Exception as error:
+        return f"{type(error.__cause__ or error).__name__}: {error.__cause__ or error}"
 
 
 def _fill(found: pytest.TestReport, item: pytest.Item, result: Result | None, report: Report | None) -> None:

@@ -4,7 +4,6 @@ again in a `World`, so that the screen can open it.
 
 from __future__ import annotations
 
-import traceback
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -21,7 +20,7 @@ from consensus_lab.grading.promises.recipes.promise import Broken
 from consensus_lab.grading.promises.recipes.run import Run, Step
 from consensus_lab.grading.recipe_checks import LIBRARY, not_written
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of
+from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Choice, Deliver, Impossible, RuleFailed, Sync, World, WorldStep
@@ -142,11 +141,11 @@ def _what(error: BaseException, kind: type) -> str:
         )
     written = [kind, *(base for base in kind.__mro__[1:] if not base.__module__.startswith(LIBRARY))]
     files = files_of([method for each in written for method in vars(each).values()])
-    own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename in files]
+    own = last_own_line(error, files)
     raised = f"{type(error).__name__}: {error}".removesuffix(": ")
     if not own:
         return tr("the code that called it could not go on with what it returned or left ({error}).", error=raised)
-    place = tr("{file}, line {number}", file=Path(own[-1].filename).name, number=own[-1].lineno)
+    place = tr("{file}, line {number}", file=Path(own.filename).name, number=own.lineno)
     if isinstance(error, ConnectionLoss):
         lost = "it gave up with ConnectionLoss ({place}). The session still lives, so the call must go on."
         return tr(lost, place=place)
