@@ -86,6 +86,7 @@ MOVED = {
     "grading.kits": "grading.authoring.kits",
     "grading.lesson_check": "grading.authoring.lesson_check",
     "grading.prediction_stories": "grading.stories.prediction_stories",
+    "grading.projects.shared_state": "check.shared_state",
     "grading.real_ensemble": "grading.servers.real_ensemble",
     "grading.schedule_games": "grading.stories.schedule_games",
     "grading.servers.slow_disk": "old_versions.slow_disk",

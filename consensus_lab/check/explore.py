@@ -37,6 +37,7 @@ from consensus_lab.check.engine.select_engine import (
     run_to_its_end,
     usable_cores,
 )
+from consensus_lab.check.engine.shared_changes import SharedChanges, watching
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.state_view import Sees
 from consensus_lab.check.engine.unbounded_fields import suspects
@@ -48,7 +49,7 @@ from consensus_lab.check.stages import Beginning, EarlierStages, Stage, StageFai
 from consensus_lab.check.story import tell_failure, tell_story
 from consensus_lab.check.symmetry.orbits import freeze_by_destination
 from consensus_lab.check.symmetry.symmetric_search import search_up_to_symmetry
-from consensus_lab.check.verdict import Falsified, NotProved, Ruling, Verdict
+from consensus_lab.check.verdict import Falsified, NotProved, Ruling, Unjudged, Verdict
 from consensus_lab.kernel import Cast, Invariant, Links
 from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import RuleFailed, WorldStep
@@ -259,7 +260,15 @@ class Exploration:
         if isinstance(claim, Eventually):
             refuse_conflicts(self._settings | {"eventually"})
         timed = replace(self, budget=self.budget.started())
-        return judged(claim, self.bound, partial(timed._keeping, tell))
+        token = watching.set(shared := SharedChanges(self.cast))
+        try:
+            verdict = judged(claim, self.bound, partial(timed._keeping, tell))
+        finally:
+            watching.reset(token)
+        if not shared.found or verdict.story or verdict.stopped:
+            return verdict
+        left_out = Unjudged("every claim", shared.found)
+        return Verdict(Ruling.NOT_JUDGED, claim, self.bound, Progress(), unjudged=(left_out,))
 
     def _keeping(self, tell: Tell, claim: Claim | Eventually, aspects: Aspects) -> Verdict:
         stages = tuple(replace(stage, bound=delivering_all(stage.bound, aspects)) for stage in self.stages)

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_pending, freeze_process
 from consensus_lab.check.engine.repeated_steps import NotDeterministic, Repeater
+from consensus_lab.check.engine.shared_changes import SharedChanges, watching
 from consensus_lab.kernel import CLIENT, Address, Cast, Links, Node, Process
 from consensus_lab.kernel.notation import alike
 from consensus_lab.kernel.process import constants
@@ -173,6 +174,7 @@ class LocalStates:
             self.coverage.expect(cast)
         self.known: dict[Address, list[LocalState]] = {address: [] for address in cast.addresses}
         self._repeater = Repeater()
+        self._shared = watching.get() or SharedChanges(cast)
         self._broken: dict[tuple[LocalState, str], RuleRaised] = {}  # not tried again: the rule may have run for long
         self._ids: dict[Hashable, LocalState] = {}
         self._packets: dict[Hashable, Packet] = {}
@@ -223,7 +225,7 @@ class LocalStates:
         elif packet is not None:
             arriving = Envelope(0, packet.sender, packet.to, packet.message, sent=0, step=0, depth=0)
             draft.network = Network(Links.BAG, (arriving,))
-        choice.perform(draft)
+        self._shared.during(local.me, lambda: choice.perform(draft))
         return draft
 
     def _read(self, before: LocalState, draft: Draft) -> Outcome:

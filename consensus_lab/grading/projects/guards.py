@@ -5,8 +5,8 @@ that the run ends there. The sentence is also kept: the student's code may catch
 rule that cannot be repeated for something else.
 
 Loops are stopped by `scenarios.time_limit`, as in every lesson. The other guards are `clocks`, `floods` and
-`shared_state`. A recipe for ZooKeeper has no rules that could be run twice: there it is refused that a coroutine uses
-a shared variable which has changed.
+`check.shared_state`. A recipe for ZooKeeper has no rules that could be run twice: there it is refused that a coroutine
+uses a shared variable which has changed.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from types import ModuleType
 from typing import Any
 
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
+from consensus_lab.check.shared_state import Variable, as_at_first, put_back, variables_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.projects.clocks import Clocks
 from consensus_lab.grading.projects.floods import Floods
 from consensus_lab.grading.projects.lines import Text, changes, first_place, mentions, place
-from consensus_lab.grading.projects.shared_state import Variable, as_at_first, put_back, variables_of
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.language.sentences import tr

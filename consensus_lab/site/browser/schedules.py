@@ -117,6 +117,8 @@ def _finding(verdict: Verdict, performance: Performance, notes: list[str], *, fr
     if verdict.proved and states <= 1:
         advice = tr("Go back to an earlier moment, or allow a fault or a timeout.")
         return Finding(Ruling.NOT_JUDGED.value, tr("Nothing was checked: nothing more can happen here."), [advice], 1)
+    if verdict.unjudged and not states:
+        return Finding(verdict.ruling.value, tr("not judged"), [translated(each.why) for each in verdict.unjudged])
     details = [
         tr(
             "Searched from the start: {count} states." if from_start else "Searched from here: {count} states.",

@@ -3,24 +3,27 @@ parameters, and whatever is in them.
 
 In the simulator all servers run in one Python process, so such a variable is a network without loss and a disk that
 no crash tears. But to change one is not always wrong: it may be the cache of a pure function, or count calls for
-`print`. What matters is whether a rule *does* something else because of it. So the guard keeps what each variable held
-when the file was loaded. Once any has changed, it runs each rule twice, with the old contents and with the new, and
-compares. Contents are put back into the same objects, so that `is` and all aliases mean what they did.
+`print`. What matters is whether a rule *does* something else because of it. So a project's guard keeps what each
+variable held when the file was loaded. Once any has changed, it runs each rule twice, with the old contents and with
+the new, and compares. Contents are put back into the same objects, so that `is` and all aliases mean what they did.
 """
 
 from __future__ import annotations
 
+import gc
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
-from types import CellType, FunctionType, ModuleType, SimpleNamespace
+from functools import cache, partial
+from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
 MOST_VARIABLES = 2_000
 MOST_CHANGED = 2_000
 """Items in the changed variables. Beyond that they are put back as they were: a cache is then filled anew."""
 MISSING = object()
+CACHED = type(cache(id))
 
 
 class Variable:
@@ -34,13 +37,13 @@ class Variable:
     def content(self) -> Any:
         if isinstance(self.holder, CellType):
             return {"cell_contents": self.holder.cell_contents}
-        return self.holder.copy() if self.is_container else dict(vars(self.holder))
+        return self.holder.copy() if self.is_container else dict(_attributes(self.holder))
 
     def has_changed(self) -> bool:
         """It is asked after every step, so the usual answer must take one comparison."""
         if self.is_container:
             return bool(self.holder != self.first)
-        if (self.content() if isinstance(self.holder, CellType) else vars(self.holder)) == self.first:
+        if (self.content() if isinstance(self.holder, CellType) else _attributes(self.holder)) == self.first:
             return False
         if not self.changed_names():  # only Python's own, such as __slotnames__
             self.first = self.content()
@@ -69,22 +72,36 @@ class Variable:
 
 
 def variables_of(module: ModuleType) -> list[Variable]:
-    """All that can be reached from a module and is the student's."""
+    """All that can be reached from a module, can change, and is the student's."""
     found: list[Variable] = []
-    seen: set[int] = set()
-    waiting: deque[tuple[str, Any]] = deque([("", module)])
-    while waiting and len(found) < MOST_VARIABLES:
-        name, value = waiting.popleft()
-        if id(value) not in seen:
-            seen.add(id(value))
-            with suppress(TypeError, ValueError):  # a container of its own kind, or a cell that is still empty
-                found += [Variable(name, value)] if _can_change(value, module) else []
-                waiting.extend(_parts(name, value, module))
+    for name, value in reachable(module):
+        with suppress(TypeError, ValueError):  # a container of its own kind, or a cell that is still empty
+            found += [Variable(name, value)] if len(found) < MOST_VARIABLES and _can_change(value, module) else []
     return found
 
 
+def reachable(module: ModuleType) -> Iterator[tuple[str, Any]]:
+    """Each object in a module's variables, with the name that leads to it."""
+    seen: set[int] = set()
+    waiting: deque[tuple[str, Any]] = deque([("", module)])
+    while waiting:
+        name, value = waiting.popleft()
+        if id(value) not in seen:
+            seen.add(id(value))
+            yield name, value
+            with suppress(TypeError, ValueError):
+                waiting.extend(_parts(name, value, module))
+
+
+def _attributes(value: Any) -> Any:
+    if hasattr(value, "__dict__"):
+        return vars(value)
+    slots = (name for name in dir(type(value)) if isinstance(getattr(type(value), name), MemberDescriptorType))
+    return {name: getattr(value, name) for name in slots if hasattr(value, name)}
+
+
 def _is_own(value: Any, module: ModuleType) -> bool:
-    kind = value if isinstance(value, type | FunctionType) else type(value)
+    kind = value if isinstance(value, type | FunctionType | MethodType | CACHED) else type(value)
     return value is module or kind is SimpleNamespace or kind.__module__ == module.__name__
 
 
@@ -94,7 +111,7 @@ def _can_change(value: Any, module: ModuleType) -> bool:
         return True
     if isinstance(value, CellType):
         return not isinstance(value.cell_contents, type | FunctionType)
-    if not _is_own(value, module) or not hasattr(value, "__dict__") or isinstance(value, Enum):
+    if not _is_own(value, module) or isinstance(value, Enum | tuple | MethodType | CACHED):
         return False
     if isinstance(value, FunctionType):
         return any(name != "upon" and not name.startswith("__") for name in vars(value))
@@ -109,8 +126,11 @@ def _parts(name: str, value: Any, module: ModuleType) -> Iterator[tuple[str, Any
         yield name, value.cell_contents
     elif isinstance(value, staticmethod | classmethod):
         yield name, value.__func__
+    elif isinstance(value, MethodType | partial | CACHED) and _is_own(getattr(value, "func", value), module):
+        for held in gc.get_referents(value):  # a cache's own dict may grow, but what is in it must not change
+            yield from ((name, part) for part in (held.values() if type(held) is dict else [held]))
     elif _is_own(value, module) and not (isinstance(value, type) and issubclass(value, Enum)):
-        named = (each for each in getattr(value, "__dict__", {}).items() if not each[0].startswith("__"))
+        named = (each for each in _attributes(value).items() if not each[0].startswith("__"))
         yield from ((f"{name}.{key}".lstrip("."), part) for key, part in named if key not in ("upon", "RULES"))
         if isinstance(value, FunctionType):
             code = value.__code__
