@@ -347,6 +347,8 @@ class SteppingApp(KeysInOrder):
 
     def on_pane_picked(self, event: Pane.Picked) -> None:
         """A click: go to a row, take a step, switch to a branch, choose a node."""
+        if event.model is not None and event.model is not self.model:
+            return  # another story was opened while the click was on its way
         match event.what:
             case NextStep() as next_step:
                 self.model.take(next_step.choice)

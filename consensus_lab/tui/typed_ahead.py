@@ -22,7 +22,9 @@ class KeysInOrder(App[None]):
     """An app that loses no key."""
 
     async def on_event(self, event: Any) -> None:
-        if not isinstance(event, events.Key) or event.is_forwarded or not self.screen_stack:
+        if isinstance(event, events.InputEvent) and not self.screen_stack:
+            return  # the app is ending, and Textual would raise
+        if not isinstance(event, events.Key) or event.is_forwarded:
             await super().on_event(event)
             return
         screen = self.screen

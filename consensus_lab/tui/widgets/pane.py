@@ -39,6 +39,7 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
             super().__init__()
             self.pane = pane
             self.what = what
+            self.model = pane.drawn
 
     def __init__(self, id: str, title: str = "") -> None:
         super().__init__(id=id)
@@ -46,6 +47,7 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
         self.lines: list[Text] = []
         self.meanings: list[object] = []
         self._shown: tuple[ViewModel, Colours] | None = None
+        self.drawn: ViewModel | None = None  # whose `meanings` these are
 
     def compose_lines(self, model: ViewModel, colours: Colours, width: int) -> Sequence[Line]:
         """The lines from top to bottom, each at most `width` cells long. Each pane defines this."""
@@ -63,6 +65,7 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
             if len(lines) > self.size.height and not self.leaves_margin:
                 lines = self.compose_lines(model, colours, self.size.width - 1)
             self._replace(lines, self.scrollable_content_region.width)
+            self.drawn = model
 
     def on_resize(self) -> None:
         if self._shown is not None:
