@@ -64,6 +64,8 @@ class Server:
     reported as `durable`.
     """
 
+    on_timeout: Callable[[Session], None] | None = None  # is told before a session ends because its client is silent
+
     def __init__(
         self,
         database: Database,
@@ -168,6 +170,8 @@ class Server:
         """End the sessions that have expired, and delete unused containers and expired TTL nodes."""
         self._set_time(now)
         for session in self.sessions.expired(now.elapsed):
+            if self.on_timeout is not None:
+                self.on_timeout(session)
             self._expire(session)
         for path in self.containers.due(self.database.tree, now):
             record = DeleteContainerRequest(path)

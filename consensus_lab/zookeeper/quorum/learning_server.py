@@ -96,6 +96,8 @@ class LearningServer(ForwardingServer):
         """Expire local sessions. The leader expires all others."""
         self._set_time(now)
         for session in self.sessions.expired(now.elapsed):
+            if self.on_timeout is not None:
+                self.on_timeout(session)
             self._opening.expire(session, now)
             self.expired_sessions += 1
 

@@ -10,13 +10,15 @@ import asyncio
 import gc
 import time
 from collections.abc import Callable, Mapping
+from heapq import nsmallest
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.zookeeper.core.acl import X509Provider
 from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Latency
 from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.settings import Now
-from consensus_lab.zookeeper.serve.complaints import Complaints
+from consensus_lab.zookeeper.serve.complaints import LOG, Complaints
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.connection_limits import Admission, BlueThrottle
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
@@ -34,6 +36,7 @@ STALLED = "the client's requests wait in the throttle's queue"
 ENOUGH = 128  # with this number of writes, do not wait for more before the fsync
 LONGEST_TICK = 0.5  # seconds between two checks for expired sessions
 PAUSE = 1500  # ms: if two checks are further apart, this process has not run for a while
+MOST_NAMED = 3  # ephemeral nodes, in the log's line on a session that has timed out
 LENGTH = 4  # bytes, before every frame
 MANY_GONE = 10_000  # closed connections: asyncio's own loop, unlike uvloop, leaves a reference cycle for each
 
@@ -55,6 +58,8 @@ class Service:
     `submit` gets each batch of writes. A standalone server logs it, a leader proposes it, and a learner forwards it.
     Call `durable` when its records are safe, or `answered` when its forwarded writes have come back.
     """
+
+    before_expiry: Callable[[Now], None] | None = None  # a test's server may spare sessions here
 
     def __init__(
         self,
@@ -98,6 +103,7 @@ class Service:
     def start(self, *, admitting: bool = True) -> None:
         """Start to accept requests; without `admitting` only those that other servers send."""
         self.running, self.serving = True, admitting
+        self.core.on_timeout = self._log_timeout
         self._ticked = now().elapsed
         self._tick()
 
@@ -318,6 +324,8 @@ class Service:
         self._has_waited = time.elapsed - self._ticked >= PAUSE and not self._has_waited
         self._ticked = time.elapsed
         if not self._has_waited:
+            if self.before_expiry is not None:
+                self.before_expiry(time)
             self.core.tick(time)
         late = [client for client, limit in self._sessionless.items() if limit <= self._loop.time()]
         for client in late:
@@ -328,6 +336,16 @@ class Service:
         self.end_turn_soon()
         wait = min(self._settings.tick_time / 1000, LONGEST_TICK)
         self._ticking = self._loop.call_later(wait, self._tick)
+
+    def _log_timeout(self, session: Session) -> None:
+        paths = self.core.database.tree.ephemerals.get(session.id, ())
+        more = f" and {len(paths) - MOST_NAMED} more" if len(paths) > MOST_NAMED else ""
+        LOG.info(
+            "session %#x has timed out: nothing was heard from its client for %g s%s",
+            session.id % (1 << 64),
+            session.timeout / 1000,
+            f"; deleting {', '.join(f'{path:.200}' for path in nsmallest(MOST_NAMED, paths))}{more}" if paths else "",
+        )
 
 
 def size_of_last(out: list[bytes]) -> int:

@@ -115,6 +115,8 @@ def test_a_wrong_password_does_not_move_a_session() -> None:
 def test_a_silent_session_expires_on_all_servers_and_one_that_pings_does_not() -> None:
     one, two, other = three()
     silent, pinging = one.client(), two.client()
+    told = []
+    other.server.on_timeout = told.append
     silent.create("/silent", flags=CreateMode.EPHEMERAL)
     pinging.create("/pinging", flags=CreateMode.EPHEMERAL)
     for _ in range(30):
@@ -122,6 +124,7 @@ def test_a_silent_session_expires_on_all_servers_and_one_that_pings_does_not() -
         pinging.ask(OpCode.ping, xid=PING_XID)
     assert [sorted(each.tree.nodes["/"].children) for each in (one, two, other)] == [["/pinging", "/zookeeper"]] * 3
     assert silent.connection.closing
+    assert [session.id for session in told] == [silent.connection.session_id]
 
 
 def test_an_outage_of_the_log_ends_no_session() -> None:

@@ -40,9 +40,9 @@ class Silent:
         """Nothing is carried anywhere."""
 
 
-def create(path: str) -> bytes:
+def create(path: str, flags: int = 0) -> bytes:
     header = RequestHeader(1, OpCode.create)
-    return framed(encode(header) + encode(CreateRequest(path, b"", OPEN_ACL_UNSAFE, 0)))
+    return framed(encode(header) + encode(CreateRequest(path, b"", OPEN_ACL_UNSAFE, flags)))
 
 
 def begun(submitted: list[int], **settings: Any) -> Service:
@@ -107,6 +107,26 @@ def test_requests_that_wait_when_the_service_ends_are_forgotten() -> None:
         return service.outstanding
 
     assert asyncio.run(story()) == 0
+
+
+def test_the_log_names_a_session_that_times_out_and_its_first_nodes(monkeypatch, caplog) -> None:
+    async def story() -> int:
+        service = begun([])
+        service.start()
+        connection = service.connected(cast(Client, Silent()), "127.0.0.1", None)
+        for request in GREETING, *(create(f"/{name}", flags=1) for name in "edcba"):
+            service.take_client_bytes(connection, request)
+            service.durable(len(service.core.take_records()))
+        service.core.tick(Now(60_000, 60_000))
+        service.abandon()
+        return connection.session_id
+
+    monkeypatch.setattr(service_module, "now", lambda: Now(0, 0))
+    with caplog.at_level("INFO", "consensus_lab.serve"):
+        id = asyncio.run(story())
+    assert caplog.messages == [
+        f"session {id:#x} has timed out: nothing was heard from its client for 30 s; deleting /a, /b, /c and 2 more"
+    ]
 
 
 def test_a_pause_of_the_server_ends_no_session(monkeypatch: pytest.MonkeyPatch) -> None:
