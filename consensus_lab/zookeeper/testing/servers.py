@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.testing.lost_answers import Errors, lose_each_answe
 from consensus_lab.zookeeper.testing.processes import Processes
 from consensus_lab.zookeeper.testing.relay import Relay
 from consensus_lab.zookeeper.testing.settings import settings_of
+from consensus_lab.zookeeper.testing.slow_faults import SparingControl
 from consensus_lab.zookeeper.testing.user_run import Test, caller, last_session_of
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
@@ -49,7 +50,7 @@ class Servers:
 
     def __init__(self, processes: Processes) -> None:
         self._processes = processes
-        self._faults = Control(processes.children, processes.folder)
+        self._faults = SparingControl(processes.children, processes.folder)
         self._done: list[tuple[int, str]] = []  # each fault since the last reset, after how many bytes of the log
         self._log_begins = 0
         self._relay: Relay | None = None  # of the present run of `lose_each_answer`
@@ -114,7 +115,10 @@ class Servers:
             if count := control.drop_connections(id):
                 return count
             who = "no client is" if id is EVERY else "that client is not"
-            raise FaultError(f"no connection was dropped, because {who} connected; wait until it has connected")
+            control.demand_quorum("no connection was dropped")
+            kept_out = control.switches.all_cut_off or control.switches.cut_off
+            advice = "after cut_off, heal first" if kept_out else "wait until it has connected"
+            raise FaultError(f"no connection was dropped, because {who} connected; {advice}")
 
     def cut_off(self, session: object = EVERY) -> None:
         """Close the connections of all clients, or of one, and let them not connect again until `heal`."""
@@ -160,9 +164,9 @@ class Servers:
         """Run `test(hosts)` without a fault, and then once for each of its requests, whose answer is lost.
 
         Each run begins with an empty tree. `test` may be an `async def`, and must connect to the `hosts` that it is
-        given. `only` has the numbers of the requests to try. A run may end with an error in `allow`. One that takes
-        over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a failure without a fault
-        is raised as it is.
+        given. `only` has the numbers of the requests to try. A run may end with an error in `allow`, or one raised
+        from it. One that takes over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a
+        failure without a fault is raised as it is.
         """
         return lose_each_answer(self, test, only, allow, time_limit, max_requests)
 
@@ -198,7 +202,8 @@ class Servers:
         """Refuse a fault that would leave a server as it is: a test that passes then has tested nothing."""
         child = self._control.children[server]
         if not child.runs:
-            raise FaultError(f"server {server} is down: nothing to {fault}. Restart it first")
+            advice = "Use restart" if fault == "resume" else "Restart it first"
+            raise FaultError(f"server {server} is down: nothing to {fault}. {advice}")
         if (fault, child.paused) in (("pause", True), ("resume", False)):
             state = "paused already" if child.paused else "not paused"
             raise FaultError(f"server {server} is {state}: nothing to {fault}")
@@ -258,6 +263,9 @@ class Servers:
 
     def _has_sessions(self) -> bool:
         return not self._control.has_quorum() or bool(self.sessions)
+
+    def _top_nodes(self) -> list[str]:
+        return sorted({path for paths in self._control._ask_all("top_nodes", paused=True).values() for path in paths})
 
     @property
     def _control(self) -> Control:

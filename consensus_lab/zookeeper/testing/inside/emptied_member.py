@@ -23,6 +23,7 @@ from consensus_lab.zookeeper.serve.standalone import LOG
 from consensus_lab.zookeeper.serve.storage.housekeeping import COUNTER, Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered
 from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot
+from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders
 from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import DeleteContainerRequest
@@ -120,3 +121,4 @@ class OneOfSeveral:
         strict_config(home / "zoo.cfg")
         self.server = server = EmptiedMember(read_config(home / "zoo.cfg"))
         orders.own |= {"close_doors": server.close_doors, "empty_at": server.empty_at, "open_doors": server.open_doors}
+        add_own_orders(orders, lambda: server)

@@ -19,6 +19,7 @@ from consensus_lab.zookeeper.serve.storage.housekeeping import Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, restore
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders
 from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
 
 ZXID = 8  # bytes at the beginning of the saved state; a snapshot follows
@@ -71,6 +72,7 @@ class Single:
         self._saved.unlink(missing_ok=True)
         self.server = InMemory(strict_config(self._settings), int.from_bytes(saved[:ZXID]), saved[ZXID:])
         orders.own |= {"save": self.save, "renew": self.renew}
+        add_own_orders(orders, lambda: self.server)
 
     def save(self) -> None:
         """Take no more requests, and write the state for the next process. A write that is not in it has no answer."""

@@ -1,0 +1,52 @@
+"""The orders that every server of a test takes, besides those of `serve/faults`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from math import inf
+
+from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.serve.faults.orders import Orders
+from consensus_lab.zookeeper.serve.service import now
+from consensus_lab.zookeeper.serve.standalone import Standalone
+
+
+def add_own_orders(orders: Orders, server: Callable[[], Standalone]) -> None:
+    """`server` returns the present server of this process."""
+
+    def spare(seconds: Sequence[tuple[int, float]]) -> None:
+        server().service.before_expiry = Grace(server(), orders, seconds).put_off
+
+    def top_nodes() -> list[str]:
+        return [path for path in server().tree.nodes["/"].children or () if path != "/zookeeper"]
+
+    orders.own |= {"spare": spare, "top_nodes": top_nodes}
+
+
+class Grace:
+    """Keeps each of these sessions from timing out for its seconds, which are infinite while a fault is under way.
+
+    A session loses its grace when its client is heard after the fault, or is cut off. `slow_faults` has the reasons.
+    """
+
+    def __init__(self, server: Standalone, orders: Orders, seconds: Sequence[tuple[int, float]]) -> None:
+        self._service, self._orders = server.service, orders
+        self._began = now().elapsed
+        self._until = {id: self._began + 1000 * each for id, each in seconds}
+        self._moved_to: dict[int, int] = {}  # by session: the expiry that it got here, and not by a sign of life
+
+    def put_off(self, time: Now) -> None:
+        """Move the sessions that are due by only one tick, so that `advance_time` ends them as it would have."""
+        tracker, switches = self._service.core.sessions, self._orders.switches
+        self._until = {id: until for id, until in self._until.items() if until > time.elapsed}
+        for id, until in self._until.items():
+            session = tracker.sessions.get(id)
+            if session is None or session.closing or session.expiry > time.elapsed:
+                continue
+            heard = (
+                session.expiry - session.timeout - 2 * tracker.expiry.tick
+            )  # rounded up, and passed on by a follower
+            was_back = until < inf and heard > self._began and session.expiry != self._moved_to.get(id)
+            if not (was_back or switches.all_cut_off or id in switches.cut_off):
+                tracker.expiry.update(session, 0, time.elapsed)
+                self._moved_to[id] = session.expiry
