@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import traceback
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,16 +12,16 @@ from traceback import FrameSummary
 
 from consensus_lab.kernel.harmless import harmless
 from consensus_lab.language.sentences import counted, tr
+from consensus_lab.zookeeper.testing.causes import innermost, is_named, is_wrong_result, loss_behind
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
-from consensus_lab.zookeeper.testing.user_run import UserRun, innermost
+from consensus_lab.zookeeper.testing.other_threads import of_user
+from consensus_lab.zookeeper.testing.user_run import UserRun
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 BEFORE, AFTER = 3, 8
 """How many lines of a run's log are shown before the lost answer, and after it."""
 MOST_LISTED = 12
 """The longest list of requests, and the most lines of a program's output."""
-CONNECTION_LOSS = ("ConnectionLoss", "ConnectionLossException")
-"""The names of the error in kazoo and our client; in Java and some others."""
 
 
 @dataclass
@@ -42,16 +43,13 @@ class Case:
     @property
     def unhandled(self) -> bool:
         """Whether ConnectionLoss reached the test. Then nobody has seen a wrong result."""
-        error = self.error and innermost(self.error)
-        while error is not None and type(error).__name__ not in CONNECTION_LOSS:
-            error = error.__cause__
-        return error is not None
+        return self.error is not None and loss_behind(innermost(self.error)) is not None
 
     def outcome(self) -> str:
         if self.error is None:
             return tr("hangs")
         error = innermost(self.error)
-        return tr("wrong result") if isinstance(error, AssertionError) else type(error).__name__
+        return tr("wrong result") if is_wrong_result(error) else type(error).__name__
 
 
 @dataclass
@@ -134,23 +132,46 @@ def report(tried: Tried, time_limit: float, left_out: int) -> str:
         lines += still_waiting(case.run, time_limit)
     else:
         lines += [tr("Then the test failed:"), *places(case.run.frames), *_error_lines(innermost(case.error))]
-    lines += ["", str(tried)]
+    lines += [*case.run.timeouts, "", str(tried)]
     if left_out:
         lines.append(tr("Not tried, because the run that hangs could disturb them: {count} more.", count=left_out))
-    lines.append("")
-    if any(failure.unhandled for failure in tried.failures):
-        lines += [
-            tr("ConnectionLoss reached the test: the program did not handle it. That is not yet a wrong result."),
-            tr("If the program's caller is meant to handle it, pass allow=ConnectionLoss."),
-            tr("If the request is the test's own, put it under `with zookeeper.undisturbed():`."),
-        ]
+    errors = [innermost(failure.error) for failure in tried.failures if failure.error is not None]
+    lines += ["", *dict.fromkeys(line for error in errors for line in _advice(error))]
     lines.append(tr("To run this case alone: lose_each_answer(..., only={number})", number=case.number))
     return "\n".join(lines)
+
+
+def _advice(error: BaseException) -> Iterator[str]:
+    """What to do about an error that goes back to a ConnectionLoss."""
+    name = type(error).__name__
+    if (loss := loss_behind(error)) is not None:
+        if loss is not error:
+            yield tr("{error} was raised from a ConnectionLoss, and counts as one.", error=name)
+        yield tr("ConnectionLoss reached the test: the program did not handle it. That is not yet a wrong result.")
+        yield _how_to_allow(type(loss))
+        yield tr("If the request is the test's own, put it under `with zookeeper.undisturbed():`.")
+    elif loss_behind(error, implied=True) is not None:
+        yield tr("{error} was raised while the program handled a ConnectionLoss.", error=name)
+        # An error of Python or an answer of the server is rather the handler's bug, and allow would hide it.
+        if type(error).__module__ != "builtins" and not is_named(error, "ZookeeperError"):
+            yield _how_to_allow(type(error))
+
+
+def _how_to_allow(kind: type[BaseException]) -> str:
+    """Each client has a ConnectionLoss of its own, so the name alone is not enough."""
+    return tr(
+        "If the program's caller is meant to handle it, pass allow={error} (`from {module} import {error}`).",
+        error=kind.__name__,
+        module=kind.__module__.replace("consensus_lab.zookeeper.client.errors", "consensus_lab.zookeeper.client"),
+    )
 
 
 def still_waiting(run: UserRun, time_limit: float) -> list[str]:
     """Where a run hangs, in each of its threads."""
     lines = [tr("After {seconds:g} s (time_limit), the test still waited:", seconds=time_limit), *places(run.frames)]
+    if run.handling is not None:
+        frames = of_user(traceback.extract_tb(run.handling.__traceback__))
+        lines += [tr("This error had led there:"), *places(frames), *_error_lines(run.handling)]
     for name, place in list(run.others.items())[:MOST_LISTED]:
         lines += [tr("The thread {name} was here:", name=name), *places([place])]
     if run.blockers:

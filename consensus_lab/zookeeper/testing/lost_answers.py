@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from consensus_lab.language.catalogue import ENGLISH, speaking, wanted
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.zookeeper.testing.answers_report import (
+    MOST_LISTED,
     Case,
     LostAnswerError,
     NotTriedWarning,
@@ -26,9 +27,10 @@ from consensus_lab.zookeeper.testing.answers_report import (
     still_waiting,
     worst,
 )
+from consensus_lab.zookeeper.testing.causes import causes, innermost, is_skip, timeouts_in
 from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
 from consensus_lab.zookeeper.testing.relay import Relay
-from consensus_lab.zookeeper.testing.user_run import Test, UserRun, innermost, kazoo_clients
+from consensus_lab.zookeeper.testing.user_run import Test, UserRun, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 if TYPE_CHECKING:
@@ -65,6 +67,7 @@ class Search:
         self._tried = Tried([])
         self._stable: set[str] = set()  # the names that were in the paths of every run without a fault
         self._ends_sessions = zookeeper._has_sessions()
+        self._prepared = zookeeper._top_nodes()
         self._older = kazoo_clients()  # these are the caller's to stop
 
     def through(self, only: int | Iterable[int] | None, max_requests: int) -> Tried:
@@ -72,6 +75,7 @@ class Search:
         tried = self._tried = Tried(_candidates(log))
         tried.hidden = [place for each in log if isinstance(each, Exchange) for place in each.background]
         self._stable = _names(log)
+        _demand_requests(tried, log)
         numbers = _chosen(tried, only, max_requests)
         for done, number in enumerate(numbers, 1):
             case = self._lose(number)
@@ -97,7 +101,7 @@ class Search:
             run, log = self._run(self._recognizer(number))
             lost = next((request for request in _candidates(log) if request.lost), None)
             if lost is not None:
-                allowed = run.error is not None and isinstance(innermost(run.error), self._allow)
+                allowed = any(isinstance(each, self._allow) for each in causes(run.error and innermost(run.error)))
                 return Case(number, lost, run.error, run.hung, allowed, run, log)
             self._must_pass(run, first=False)
             self._stable &= _names(log)
@@ -118,11 +122,19 @@ class Search:
         """Raise the failure of a run in which no answer was lost."""
         if not run.failed:
             return
+        if run.error is not None and is_skip(run.error):
+            raise run.error
         note = tr("No answer was lost in this run: the test fails without any fault.")
         if not first:
             note += "\n" + tr("Its first run passed. Does it depend on timing, or keep something from run to run?")
         if self._ends_sessions:
             note += "\n" + tr("lose_each_answer has ended the sessions that were open: make clients inside the test.")
+        if first and self._prepared:
+            paths = ", ".join(self._prepared[:MOST_LISTED]) + ", ..." * (len(self._prepared) > MOST_LISTED)
+            note += "\n" + tr(
+                "lose_each_answer has emptied the tree, which had {paths}: create nodes inside the test.", paths=paths
+            )
+        note = "\n".join([note, *run.timeouts])
         if run.error is None:
             raise LostAnswerError("\n".join([note, *still_waiting(run, self._time_limit)]), self._tried)
         run.error.add_note(note)
@@ -135,6 +147,7 @@ class Search:
             self._zookeeper._relay, relay.where, relay.besides = relay, run.where, run.besides
             try:
                 run.run(self._time_limit)
+                run.timeouts = timeouts_in(self._zookeeper.log) if run.failed else []
             finally:
                 self._zookeeper._relay = None
                 relay.is_over = True
@@ -156,20 +169,26 @@ def _names(log: Log) -> set[str]:
     return {name for request in _candidates(log) for path in request.paths for name in path.split("/")}
 
 
-def _chosen(tried: Tried, only: int | Iterable[int] | None, max_requests: int) -> list[int]:
-    """The numbers of the requests to try."""
-    total = len(tried.requests)
+def _demand_requests(tried: Tried, log: Log) -> None:
     if all(request.type == OpCode.close_session for request in tried.requests):
         nothing = tr("the test made no request, so no answer could be lost")
         advice = tr("Connect to the `hosts` that the test is given, not to `zookeeper.hosts`.")
+        if any(isinstance(each, Exchange) and each.type != OpCode.close_session for each in log):
+            advice = tr("Those under undisturbed() do not count. Move the program's requests out of that block.")
         raise LostAnswerError("\n".join([nothing, *(tried.hidden_lines() or [advice])]), tried)
+
+
+def _chosen(tried: Tried, only: int | Iterable[int] | None, max_requests: int) -> list[int]:
+    """The numbers of the requests to try. Like a slice, a range may reach past the last one."""
+    total = len(tried.requests)
     if only is None:
         if total > max_requests:
             too_many = tr("the test makes {total} requests, and each takes a run of its own", total=total)
             advice = tr("Pass max_requests={total}, or try a part, such as only=range(1, 51).", total=total)
             raise LostAnswerError(f"{too_many}\n{advice}", tried)
         return list(range(1, total + 1))
-    numbers = list(only) if isinstance(only, Iterable) else [only]
+    within = range(only.start, min(only.stop, total + 1), only.step) if isinstance(only, range) else only
+    numbers = list(within) if isinstance(within, Iterable) else [within]
     if not numbers or not all(isinstance(number, int) and 1 <= number <= total for number in numbers):
         raise ValueError(tr("only={only!r}: the test's requests have the numbers 1 to {total}", only=only, total=total))
     return sorted(set(numbers))

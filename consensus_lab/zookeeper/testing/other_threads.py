@@ -28,6 +28,13 @@ def top_frames() -> dict[int, FrameType]:
     return getattr(sys, "_current_frames", dict)()
 
 
+def handled_by(thread: threading.Thread) -> BaseException | None:
+    """The error that a thread is handling, if this Python can tell."""
+    found = getattr(sys, "_current_exceptions", dict)().get(thread.ident)
+    error: BaseException | None = found[1] if isinstance(found, tuple) else found  # a tuple before Python 3.12
+    return error
+
+
 def of_user(frames: Iterable[FrameSummary]) -> list[FrameSummary]:
     return [f for f in frames if not f.filename.startswith(LIBRARIES) and "site-packages" not in f.filename]
 

@@ -157,11 +157,11 @@ def pytest_runtest_makereport(
         report.sections.append(("ZooKeeper for a module or a session", WIDER_SCOPE))
     for servers, name in servers_of(item).items():
         try:
-            log = servers.log
+            log = shortened(servers.log)
         except Exception as error:  # the test's mocks are still on, and an error in this hook would end all of pytest
             log = f"The log could not be read, perhaps because of a mock: {error!r}"
         if log:
-            report.sections.append((f"Faults and log of {name}", shortened(log)))
+            report.sections.append((f"Faults and log of {name}", log))
     return report
 
 
@@ -172,9 +172,11 @@ def servers_of(item: pytest.Item) -> dict[Servers, str]:
 
 
 def shortened(log: str) -> str:
-    """The last lines of a log, and before them the faults of the earlier ones."""
+    """The last lines of a log. Before them come the faults of the earlier ones, and after them all timeouts."""
+    from consensus_lab.zookeeper.testing.causes import timeouts_in
+
     lines = log.splitlines()
     earlier, last = lines[:-LAST_LINES], lines[-LAST_LINES:]
     faults = [line for line in earlier if " FAULT " in line][-LAST_LINES:]
     gap = [f"({len(earlier) - len(faults)} earlier lines are left out; .log has all)"] if earlier else []
-    return "\n".join([*faults, *gap, *last])
+    return "\n".join([*faults, *gap, *last, *timeouts_in(log)])

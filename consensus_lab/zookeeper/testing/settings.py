@@ -36,14 +36,14 @@ def settings_of(given: Mapping[str, object] | None, named: Mapping[str, object])
         raise TypeError(
             f"{given!r} is not a set of settings; write them as in zoo.cfg, by name or in a dict: "
             'tickTime=500, or {"jute.maxbuffer": 4_000_000}'
-            + f". For {given} servers, write ensemble(size={given})"
+            + f". For several servers, write {_ensemble_of(given)}"
             * isinstance(given, int)
         )
     settings = dict(DEFAULTS)
     for written, value in {**(given or {}), **named}.items():
         key = str(written).removeprefix("zookeeper.")
         if key == "size":
-            raise ValueError(f"server() starts one server; for several, write ensemble(size={value})")
+            raise ValueError(f"server() starts one server; for several, write {_ensemble_of(value)}")
         if key in OURS or key.startswith("server."):
             raise ValueError(
                 f"{key} cannot be set: a server for tests chooses its ports and its folder itself. "
@@ -54,6 +54,13 @@ def settings_of(given: Mapping[str, object] | None, named: Mapping[str, object])
         settings.setdefault("secureClientPortAddress", HOST)
     tick = int(settings["tickTime"]) if settings["tickTime"].isdecimal() else 0
     return {key: str(max(ceil(limit / (tick or 1)), 2)) for key, limit in LIMITS.items()} | settings
+
+
+def _ensemble_of(size: object) -> str:
+    """A call that works, with this size if an ensemble can have it."""
+    from consensus_lab.zookeeper.testing.processes import LARGEST  # that module imports this one
+
+    return f"ensemble(size={size if size in range(2, LARGEST + 1) else 3})"
 
 
 def text_of(key: str, value: object) -> str:

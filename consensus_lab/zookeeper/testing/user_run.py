@@ -20,7 +20,8 @@ from typing import Any
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.testing import real_clock
-from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, of_user, place_of, top_frames
+from consensus_lab.zookeeper.testing.causes import causes, innermost
+from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, handled_by, of_user, place_of, top_frames
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -46,6 +47,8 @@ class UserRun:
         self.frames: list[FrameSummary] = []  # the user's lines at which it failed or hangs
         self.others: dict[str, FrameSummary] = {}  # if it hangs: where its other threads were, by their names
         self.blockers: list[str] = []  # those of them that Python waits for when it exits
+        self.handling: BaseException | None = None  # if it hangs in an `except` or a `finally`: what has led there
+        self.timeouts: list[str] = []  # if it has failed: what the report says of sessions that timed out
         self._older = set(threading.enumerate())
         self._task: asyncio.Task[Any] | None = None
         self._awaited: object = None
@@ -64,7 +67,7 @@ class UserRun:
         self._thread.join(min(time_limit, threading.TIMEOUT_MAX))
         self.hung = self._thread.is_alive()
         if self.hung:
-            self.frames = self._stack()
+            self.frames, self.handling = self._stack(), handled_by(self._thread)
             self.others = {it.name: place for it, place in busy(self._older).items() if it is not self._thread}
         elif self._raised is not None:
             self.error = self._raised
@@ -135,7 +138,12 @@ class UserRun:
         with suppress(AttributeError):  # uvloop, which has a clock of its own
             asyncio.get_running_loop().time = real_clock  # type: ignore[method-assign]
         self._task, self._awaited = asyncio.current_task(), awaited
-        return await awaited
+        try:
+            return await awaited
+        except asyncio.CancelledError as cancelled:  # a coroutine that waits shows its error only when it is woken
+            earlier = (each for each in causes(cancelled, implied=True) if isinstance(each, Exception))
+            self.handling = self.handling or next(earlier, None)
+            raise
 
     def _stack(self) -> list[FrameSummary]:
         """A coroutine that waits is on no thread's stack: its frames are found by following what it awaits."""
@@ -192,11 +200,6 @@ def last_session_of(client: object) -> int | None:
         return int(pair[0])
     ours = getattr(getattr(client, "cnxn", None), "session", None)
     return getattr(client, "_session_id", None) or getattr(ours, "id", None) or None
-
-
-def innermost(error: BaseException) -> BaseException:
-    """The first error of a group, as a TaskGroup raises it."""
-    return innermost(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error
 
 
 def kazoo_clients() -> list[Any]:

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from consensus_lab.zookeeper.connect.answer import Answer
+from consensus_lab.zookeeper.testing.answers_report import still_waiting
 from consensus_lab.zookeeper.testing.user_run import UserRun, _may_ask, last_session_of
 from tests.patience import PATIENCE
 
@@ -62,6 +63,7 @@ def test_a_hang_is_found_without_the_frames_of_threads_and_the_table_of_pools(mo
     run = UserRun(test, "")
     monkeypatch.setattr(run._thread, "join", lambda timeout: stuck.wait(PATIENCE))
     monkeypatch.delattr(sys, "_current_frames")
+    monkeypatch.delattr(sys, "_current_exceptions")
     try:
         run.run(PATIENCE)
         with monkeypatch.context() as meanwhile:
@@ -80,3 +82,27 @@ def test_the_timers_of_an_async_test_fire_under_a_frozen_clock(monkeypatch) -> N
     run.run(PATIENCE)
     run.clean_up((), False, ())
     assert not run.failed
+
+
+@pytest.mark.parametrize("kind", ["thread", "coroutine"])
+def test_a_hang_in_a_finally_shows_the_error_that_led_there(monkeypatch, kind: str) -> None:
+    stuck, over = threading.Event(), threading.Event()
+
+    async def close() -> None:
+        asyncio.get_running_loop().call_soon(stuck.set)
+        await asyncio.Event().wait()
+
+    async def test(hosts: str) -> None:
+        try:
+            raise TimeoutError("no answer")
+        finally:
+            await close() if kind == "coroutine" else (stuck.set(), over.wait())
+
+    monkeypatch.setattr("consensus_lab.zookeeper.testing.user_run.ENDING", PATIENCE)
+    run = UserRun(test, "")
+    with monkeypatch.context() as meanwhile:
+        meanwhile.setattr(run._thread, "join", lambda timeout: stuck.wait(PATIENCE))
+        run.run(PATIENCE)
+    over.set()
+    run.clean_up((), False, ())
+    assert 'raise TimeoutError("no answer")\n    TimeoutError: no answer' in "\n".join(still_waiting(run, 1))
