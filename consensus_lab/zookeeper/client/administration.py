@@ -11,6 +11,7 @@ from consensus_lab.zookeeper.client.cnxn import AuthInfo, ClientCnxn, Host
 from consensus_lab.zookeeper.client.packet import Reply
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import ZnodeStat
+from consensus_lab.zookeeper.wire.numbers import MAX_LONG
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 from consensus_lab.zookeeper.wire.records import ACL, ClientInfo
 
@@ -64,7 +65,8 @@ class Administration:
         """Change the members of the ensemble. Returns the new configuration as text, and the stat of its node."""
         if not all(isinstance(servers, str | None) for servers in (joining, leaving, new_members)):
             raise TypeError("servers are text with commas, or None: write reconfig(None, '4,5', None)")
-        return self._submit(operations.reconfig(joining, leaving, new_members, arguments.version(from_config)))
+        version = arguments.version(from_config, MAX_LONG)
+        return self._submit(operations.reconfig(joining, leaving, new_members, version))
 
     def _access(self, acl: Sequence[AnyACL] | None) -> tuple[ACL, ...] | None:
         """The access control list of a new node. As in kazoo, an empty one means the default."""

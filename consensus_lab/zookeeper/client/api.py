@@ -12,20 +12,11 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, overload
 
-from consensus_lab.zookeeper.client import arguments, operations
+from consensus_lab.zookeeper.client import arguments, operations, subtrees
 from consensus_lab.zookeeper.client.administration import Administration
 from consensus_lab.zookeeper.client.arguments import AnyACL
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn, Host
-from consensus_lab.zookeeper.client.errors import (
-    ConnectionLoss,
-    InvalidACLError,
-    NoAuthError,
-    NodeExistsError,
-    NoNodeError,
-    NotEmptyError,
-    NotReadOnlyCallError,
-    QuotaExceededError,
-)
+from consensus_lab.zookeeper.client.errors import ConnectionLoss, NoNodeError
 from consensus_lab.zookeeper.client.packet import Read
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import STANDS_FOR, KazooState, KeeperState, WatchedEvent, ZnodeStat
@@ -161,15 +152,7 @@ class ZooKeeper(Administration):
         checks the right to create before it looks for the node: after a refusal, the node may exist all the same.
         """
         path = self._own(path)
-        if path == ROOT and not self.cnxn.chroot:
-            return path
-        try:
-            await self.create(path, acl=acl, makepath=path != ROOT)  # a missing chroot is made, but nothing above it
-        except NodeExistsError:
-            pass
-        except (NoAuthError, InvalidACLError, NotReadOnlyCallError, QuotaExceededError):
-            if not await self.exists(path):
-                raise
+        await subtrees.create_with_parents(self, path, acl)
         return path
 
     def exists(self, path: str, watch: Watching | None = None) -> Awaitable[ZnodeStat | None]:
@@ -189,24 +172,11 @@ class ZooKeeper(Administration):
         if recursive and arguments.flag("recursive", recursive):
             if path == "":
                 raise ValueError("an empty path would delete the whole tree: write '/' if you mean that")
-            return self._delete_below(self._own(path))
+            return subtrees.delete_with_children(self, self._own(path))
         real = self._real(path)
         if real == self.cnxn.chroot:
             real = ROOT  # the server refuses its own root, but not that of a chroot
         return self._submit(operations.delete(real, arguments.version(version)))
-
-    async def _delete_below(self, path: str) -> bool:
-        while True:
-            try:
-                for name in await self.get_children(path):
-                    await self._delete_below(f"{path.rstrip('/')}/{name}")
-                if path != ROOT:
-                    await self.delete(path)
-            except NoNodeError:
-                pass
-            except NotEmptyError:
-                continue
-            return True
 
     @overload
     def get_children(

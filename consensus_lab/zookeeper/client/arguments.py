@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from math import inf
+from sys import float_info
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.kernel.bad_input import MOST_CITED
+from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, Id
 
@@ -15,6 +18,8 @@ AnyACL = ACL | tuple[int, tuple[str, str]]
 
 def shown(value: object) -> str:
     """A wrong argument as a program writes it, cut if it is long."""
+    if isinstance(value, int) and abs(value) >= 10**MOST_CITED:  # Python refuses to print the longest
+        return f"one of over {MOST_CITED} digits"
     text = repr(value)
     return text if len(text) <= MOST_CITED else f"{text[:MOST_CITED]}…"
 
@@ -28,11 +33,27 @@ def data(value: object) -> bytes | None:
     return bytes(value)
 
 
-def version(number: int) -> int:
+def whole(what: str, number: int, most: int = MAX_INT) -> int:
+    """A number that fits its signed field of a request."""
+    if isinstance(number, int) and -most - 1 <= number <= most:
+        return number
+    error = ValueError if isinstance(number, int) else TypeError
+    raise error(f"{what} is a whole number from {-most - 1} to {most}, not {shown(number)}")
+
+
+def seconds(what: str, given: object) -> None:
+    """Refuse a time limit with which a clock cannot calculate."""
+    if not isinstance(given, int | float | None):
+        raise TypeError(f"{what} is a number of seconds, such as 1.5, or None, not {shown(given)}")
+    if given and not (abs(given) <= float_info.max or abs(given) == inf):
+        raise ValueError(f"{what} is a number of seconds up to {float_info.max:.3e}, or None, not {shown(given)}")
+
+
+def version(number: int, most: int = MAX_INT) -> int:
     """The version that a write expects."""
     if not isinstance(number, int):
         raise TypeError(f"a version is a number, such as stat.version or -1 for any, not {shown(number)}")
-    return number
+    return whole("a version", number, most)
 
 
 def flag(name: str, value: bool) -> bool:
@@ -53,7 +74,7 @@ def access_list(acl: Iterable[AnyACL]) -> tuple[ACL, ...]:
     """An access control list as the wire's records."""
     try:
         given: list[Any] = list(acl)
-        return tuple(ACL(int(entry.perms), Id(entry.id.scheme, entry.id.id)) for entry in given)
+        return tuple(ACL(whole("perms", int(entry.perms)), Id(entry.id.scheme, entry.id.id)) for entry in given)
     except (TypeError, AttributeError):
         example = "[make_digest_acl('alice', 'secret', all=True)]"
         raise TypeError(f"acl is a list of ACLs, such as {example}, not {shown(acl)}") from None

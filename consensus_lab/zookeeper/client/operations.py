@@ -8,6 +8,7 @@ import struct
 from collections.abc import Sequence
 from dataclasses import astuple
 
+from consensus_lab.zookeeper.client.arguments import whole
 from consensus_lab.zookeeper.client.packet import Packet, Read
 from consensus_lab.zookeeper.client.security import Entry
 from consensus_lab.zookeeper.client.states import ZnodeStat
@@ -16,6 +17,7 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.jute import NULL, Record, decode, encode, utf8
 from consensus_lab.zookeeper.wire.layouts import Layouts
+from consensus_lab.zookeeper.wire.numbers import MAX_LONG
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode, WatcherType
 
 INT = struct.Struct(">i")
@@ -97,6 +99,7 @@ def create_ttl(
     path: str, value: bytes | None, acl: Sequence[r.ACL] | None, mode: CreateMode, ttl: int, *, with_stat: bool = False
 ) -> Packet:
     """Create a node that is deleted when it has no children and was not changed for `ttl` ms."""
+    whole("ttl", ttl, MAX_LONG)
     record = r.CreateTTLRequest(path, value, OPEN_ACL_UNSAFE if acl is None else tuple(acl), mode, ttl)
     return Packet(OpCode.create_ttl, encode(record), read_path_and_stat if with_stat else _path_only, path)
 
@@ -166,12 +169,13 @@ def sync(path: str) -> Packet:
 
 def add_watch(path: str, mode: AddWatchMode, watcher: Watching) -> Packet:
     """Watch always, a node or all below it."""
+    whole("mode", mode)
     kind = WatchKind.PERSISTENT_RECURSIVE if mode is AddWatchMode.PERSISTENT_RECURSIVE else WatchKind.PERSISTENT
     return Packet(OpCode.add_watch, encode(r.AddWatchRequest(path, mode)), path=path, watcher=watcher, kind=kind)
 
 
 def remove_watches(path: str, type: WatcherType) -> Packet:
-    return Packet(OpCode.remove_watches, encode(r.RemoveWatchesRequest(path, type)), path=path)
+    return Packet(OpCode.remove_watches, encode(r.RemoveWatchesRequest(path, whole("watcher_type", type))), path=path)
 
 
 def get_ephemerals(prefix: str) -> Packet:

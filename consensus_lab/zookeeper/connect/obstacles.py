@@ -12,6 +12,7 @@ import ssl
 from collections import deque
 from collections.abc import Iterable
 
+from consensus_lab.kernel.bad_input import MOST_CITED, cited
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.errors import ConnectionLoss, MarshallingError
 from consensus_lab.zookeeper.client.packet import Packet
@@ -72,7 +73,8 @@ class LongRequests:
         self._losses, self._suspect = self._losses + 1, len(packet.body)
         has_worked = len(packet.body) <= self._answered
         size = HEADER + len(packet.body)
-        request = f"{packet.path or packet.type.name}: this request has {size} bytes"
+        path = packet.path if len(packet.path) <= MOST_CITED else cited(packet.path)
+        request = f"{path or packet.type.name}: this request has {size} bytes"
         advice = f"{LIMIT}: write less at once, or raise that"
         error: Exception
         if self._losses >= (TRIES_IF_IT_HAS_WORKED if has_worked else _tries(size)):

@@ -12,12 +12,13 @@ from typing import Any
 from kazoo.handlers.threading import SequentialThreadingHandler
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.zookeeper.client.arguments import AnyACL, access_list, shown
+from consensus_lab.zookeeper.client.arguments import AnyACL, access_list, seconds, shown
 from consensus_lab.zookeeper.client.connect_string import ConnectStringParser
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 from consensus_lab.zookeeper.connect.retry import KazooRetry, retry_from
 from consensus_lab.zookeeper.connect.sasl_options import login
 from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client
+from consensus_lab.zookeeper.wire.numbers import MAX_INT, int64
 
 LOCAL = "127.0.0.1:2181"
 Hosts = str | Sequence[str]
@@ -63,12 +64,21 @@ class Options:
     patience: float = 15.0
 
     def __post_init__(self) -> None:
-        if not isinstance(self.timeout, int | float) or not 0 < self.timeout < 2**31 / 1000:
-            raise ConfigurationError(f"timeout is a number of seconds, such as 10.0, not {shown(self.timeout)}")
+        if not isinstance(self.timeout, int | float) or not 0.001 <= self.timeout <= MAX_INT / 1000:
+            raise ConfigurationError(
+                f"timeout is a number of seconds, such as 10.0, from 0.001 to {MAX_INT / 1000}, "
+                f"not {shown(self.timeout)}"
+            )
+        try:
+            seconds("patience", self.patience)
+        except (TypeError, ValueError) as error:
+            raise ConfigurationError(*error.args) from None
         if self.handler is not None and not isinstance(self.handler, SequentialThreadingHandler):
             raise ConfigurationError("leave out `handler`: this client runs on asyncio, with callbacks in their order")
         match self.client_id:
-            case None | (int(), bytes()):
+            case None:
+                pass
+            case (int(session), bytes()) if session == int64(session):
                 pass
             case _:
                 raise ConfigurationError("client_id is a session's number and password: write client_id=old.client_id")

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Coroutine, Iterable
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager, closing, suppress
 from typing import Any, Protocol, TypeVar, cast
 
-from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, arguments
 from consensus_lab.zookeeper.client.arguments import shown
 
 T = TypeVar("T")
+NO_TIME_LIMITS = "a simulated run has no time limits: leave out `timeout`, or write `timeout=0` to look once"
 
 
 class Recipe:
@@ -83,8 +84,7 @@ def let_go(zk: ZooKeeper, work: Coroutine[Any, Any, bool | None]) -> Awaitable[b
 
 
 def check_timeout(seconds: object) -> None:
-    if not isinstance(seconds, int | float | None):
-        raise TypeError(f"a timeout is a number of seconds, such as 1.5, or None, not {shown(seconds)}")
+    arguments.seconds("a timeout", seconds)
 
 
 async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any, T]) -> T:
@@ -94,13 +94,13 @@ async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any,
     """
     if not seconds:
         return await work
-    if not is_real(zk) or not isinstance(seconds, int | float):
-        work.close()
+    with closing(work):  # also if it is refused, and never begins
         check_timeout(seconds)
-        raise RuntimeError("a simulated run has no time limits: leave out `timeout`, or write `timeout=0` to look once")
-    try:
-        async with cast(RealTime, zk.cnxn.host).time_limit(seconds):
-            return await work
-    except TimeoutError:
-        await zk.sleep(0)  # what the work has left is deleted in the background, before the caller's next request
-        raise
+        if not is_real(zk):
+            raise RuntimeError(NO_TIME_LIMITS)
+        try:
+            async with cast(RealTime, zk.cnxn.host).time_limit(seconds):
+                return await work
+        except TimeoutError:
+            await zk.sleep(0)  # what the work has left is deleted in the background, before the caller's next request
+            raise

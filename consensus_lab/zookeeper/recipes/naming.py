@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any, Literal, NoReturn
 
 from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, NoNodeError, ZooKeeper, again, enter, leave
+from consensus_lab.zookeeper.client.arguments import whole
 from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
 from consensus_lab.zookeeper.recipes.exactly_once import commit_once, delete_once, number
 
@@ -94,7 +95,10 @@ class Counter(Recipe):
         )
 
     def _data(self, total: Any) -> bytes:
-        return int.to_bytes(total, self.width, "big", signed=True) if self.width else str(total).encode()
+        if not self.width:
+            return str(total).encode()
+        whole(f"Curator's counter {self.path}", total, 2 ** (8 * self.width - 1) - 1)
+        return int.to_bytes(total, self.width, "big", signed=True)
 
     def __add__(self, amount: float) -> NoReturn:
         raise TypeError(f"`+=` and `-=` cannot wait for ZooKeeper: write `await counter.add({amount!r})`")

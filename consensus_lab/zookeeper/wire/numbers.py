@@ -5,6 +5,7 @@ from __future__ import annotations
 INT_MASK = 0xFFFFFFFF
 LONG_MASK = 0xFFFFFFFFFFFFFFFF
 MAX_INT = 2**31 - 1
+MAX_LONG = 2**63 - 1
 
 
 def int32(number: int) -> int:
