@@ -16,13 +16,17 @@ from consensus_lab.zookeeper.client import (
     ZooKeeper,
 )
 from consensus_lab.zookeeper.core.acl_text import read_acl
+from consensus_lab.zookeeper.core.ephemeral_type import MAX_TTL
 from consensus_lab.zookeeper.quorum.membership import read_text
 from consensus_lab.zookeeper.shell import text
 from consensus_lab.zookeeper.shell.usage import Given, Usage
+from consensus_lab.zookeeper.wire.jute import MAX_BUFFER
 from consensus_lab.zookeeper.wire.paths import CONFIG, ROOT
 
 Print = Callable[[Any], None]
 Run = Callable[["Context", Given], Awaitable[None]]
+AROUND_A_PATH = 34
+"""The other bytes of a transaction with one delete."""
 
 
 class Context:
@@ -75,13 +79,15 @@ async def ls(context: Context, given: Given) -> None:
 
 async def walk(zk: ZooKeeper, path: str) -> AsyncIterator[tuple[str, Any]]:
     """Yield every node at and below a path, parents first, with its data and stat."""
-    yield path, await zk.get(path)
-    for name in sorted(await zk.get_children(path)):
+    left = [path]
+    while left:
+        at = left.pop()
         try:
-            async for found in walk(zk, f"{path.rstrip('/')}/{name}"):
-                yield found
+            yield at, await zk.get(at)
+            left += [f"{at.rstrip('/')}/{name}" for name in sorted(await zk.get_children(at), reverse=True)]
         except NoNodeError:
-            continue  # it was deleted in the meantime
+            if at == path:  # any other was deleted in the meantime
+                raise
 
 
 async def below(zk: ZooKeeper, path: str) -> list[str]:
@@ -105,7 +111,8 @@ async def create(context: Context, given: Given) -> None:
         if given.has("e") or given.has("c"):
             raise BadInput("-t does not go with -e or -c: these nodes are deleted in another way")
         mode = CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL if given.has("s") else CreateMode.PERSISTENT_WITH_TTL
-        path = await context.zk.create_node(given["path"], data, acl, mode, ttl=given.number("t"))
+        ttl = given.number("t", least=1, most=MAX_TTL)
+        path = await context.zk.create_node(given["path"], data, acl, mode, ttl=ttl)
     else:
         if given.has("c") and mode:
             raise BadInput("-c does not go with -s or -e")
@@ -125,7 +132,7 @@ async def get(context: Context, given: Given) -> None:
 @command("set [-s] [-v version] path data")
 async def set_data(context: Context, given: Given) -> None:
     """Give a node new data; -v: only if it has this version; -s: print its stat."""
-    stat = await context.zk.set(given["path"], given["data"].encode(), given.number("v"))
+    stat = await context.zk.set(given["path"], given["data"].encode(), given.version())
     if given.has("s"):
         context.show_stat(stat)
 
@@ -142,7 +149,7 @@ async def stat(context: Context, given: Given) -> None:
 @command("delete [-v version] path")
 async def delete(context: Context, given: Given) -> None:
     """Delete a node without children; -v: only if it has this version."""
-    await context.zk.delete(given["path"], given.number("v"))
+    await context.zk.delete(given["path"], given.version())
 
 
 @command("deleteall [-b size] path")
@@ -154,6 +161,8 @@ async def deleteall(context: Context, given: Given) -> None:
     if size < 1:
         raise BadInput(f"-b takes a whole number of at least 1, not {size}")
     paths = (await below(context.zk, given["path"]))[::-1]
+    longest = max(len(f"{context.zk.cnxn.chroot}{path}".encode()) for path in paths)
+    size = min(size, MAX_BUFFER // (longest + AROUND_A_PATH) or 1)  # a server hangs up on a longer request
     for start in range(0, len(paths), size):
         async with context.zk.transaction() as changes:
             for path in paths[start : start + size]:

@@ -32,7 +32,7 @@ async def set_acl(context: Context, given: Given) -> None:
     """Set the access control list of a node: setAcl /mine world:anyone:r,auth::cdrwa; -R: and of everything below."""
     acl = read_acl(given["acl"])
     for path in await below(context.zk, given["path"]) if given.has("R") else [given["path"]]:
-        stat = await context.zk.set_acls(path, acl, given.number("v"))
+        stat = await context.zk.set_acls(path, acl, given.version())
         if given.has("s"):
             context.show_stat(stat)
 
@@ -59,10 +59,11 @@ async def set_quota(context: Context, given: Given) -> None:
     if not given.options:
         raise BadInput("name a limit: -n, -b, -N or -B, each with a number")
     path = given["path"]
+    wanted = {LIMITS[letter]: given.number(letter) for letter in given.options}
     await context.zk.ensure_path(stat_path(path).rpartition("/")[0])
     limits = StatsTrack(await _limits(context, path))
-    for letter in given.options:
-        limits.set(LIMITS[letter], given.number(letter))
+    for name, limit in wanted.items():
+        limits.set(name, limit)
     await _write_limits(context, path, limits)
 
 

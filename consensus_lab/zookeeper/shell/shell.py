@@ -20,6 +20,7 @@ from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.harmless import harmless
 from consensus_lab.zookeeper.client import KeeperState, SessionExpiredError, ZooKeeper, ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer, connect
+from consensus_lab.zookeeper.connect.options import parsed
 from consensus_lab.zookeeper.shell import commands, drawing, rights, text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
 
@@ -132,7 +133,12 @@ class Shell:
     def _write(self, what: object) -> None:
         """A pipe gets data as it is, as from zkCli. A terminal would obey control characters: they are spelled out."""
         if isinstance(what, Tree):
-            self.console.print(what)
+            width = self.console.width
+            self.console.width = max(width, drawing.columns_for(what))
+            try:
+                self.console.print(what)
+            finally:
+                self.console.width = width
         else:
             output = self.console.file
             output.write(harmless(f"{what}\n") if output.isatty() else f"{what}\n")
@@ -179,12 +185,13 @@ class Shell:
             self._show(f"{number} - {line}")
 
     def _do_redo(self, number: str = "") -> None:
-        if not number.isdecimal() or int(number) >= len(self.history) - 1:
+        if not number.isdecimal() or float(number) >= len(self.history) - 1:
             raise ValueError("redo takes the number of a command: 'history' lists them")
         self.history[-1] = self.history[int(number)]
         self.run(self.history.pop())
 
     def _do_connect(self, servers: str = "") -> None:
+        parsed(servers or self.servers)  # a typing error must not cost the open session
         self._ask(self._client.__aexit__(None, None, None))
         self.servers = servers or self.servers
         self._connect()

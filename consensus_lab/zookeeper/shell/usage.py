@@ -8,7 +8,8 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.kernel.bad_input import MOST_CITED, BadInput, cited
+from consensus_lab.zookeeper.wire.numbers import MAX_INT, MAX_LONG
 
 PART = re.compile(r"\[-(?P<option>\w+)(?: (?P<value>\w+))?\]|\[(?P<maybe>\w+)\]|(?P<needed>\w+)")
 
@@ -26,12 +27,18 @@ class Given:
     def has(self, option: str) -> bool:
         return option in self.options
 
-    def number(self, option: str, otherwise: int = -1) -> int:
+    def number(self, option: str, otherwise: int = -1, least: int = -MAX_LONG - 1, most: int = MAX_LONG) -> int:
         """An option's value as a whole number. Raises BadInput."""
         text = self.options.get(option, str(otherwise))
-        if not re.fullmatch(r"-?[0-9]{1,18}", text):
+        if not re.fullmatch(r"-?[0-9]+", text):
             raise BadInput(f"-{option} takes a whole number, not {cited(text)}")
+        if len(text) > MOST_CITED or not least <= int(text) <= most:
+            raise BadInput(f"-{option} takes a whole number from {least} to {most}, not {cited(text)}")
         return int(text)
+
+    def version(self) -> int:
+        """The value of -v, or -1 for any version. Raises BadInput."""
+        return self.number("v", least=-MAX_INT - 1, most=MAX_INT)
 
 
 class Usage:

@@ -220,3 +220,39 @@ def test_with_the_output_in_a_pipe_the_prompt_is_a_plain_one(
 def test_servers_that_cannot_be_read_are_named() -> None:
     with pytest.raises(BadInput, match="one two"), Shell("one two"):
         pass
+
+
+@pytest.mark.parametrize("servers", ["127.0.0.1:65536", "127.0.0.1:0", "127.0.0.1:port"])
+def test_an_invalid_address_leaves_the_session_open(shell: Told, servers: str) -> None:
+    before = shell.servers, shell.context.zk.client_id
+    assert servers in shell.say(f"connect {servers}")
+    assert (shell.servers, shell.context.zk.client_id) == before
+
+
+@pytest.mark.parametrize(
+    ("line", "limit"),
+    [
+        ("set -v 2147483648 /a x", 2**31 - 1),
+        ("delete -v -2147483649 /a", 2**31 - 1),
+        ("setAcl -v 2147483648 /a world:anyone:r", 2**31 - 1),
+        (f"create -t {2**40} /a", 2**40 - 1),
+        (f"setquota -b {2**63} /a", 2**63 - 1),
+        ("reconfig -remove 4 -v ffffffffffffffff", 2**63 - 1),
+    ],
+)
+def test_a_number_past_its_limit_is_refused_with_the_limit(shell: Told, line: str, limit: int) -> None:
+    assert f" to {limit}, not " in shell.say(line)
+
+
+def test_the_highest_quota_can_be_set(shell: Told) -> None:
+    assert f"bytes={2**63 - 1}" in shell.say("create /most", f"setquota -b {2**63 - 1} /most", "listquota /most")
+
+
+@pytest.mark.long
+def test_a_tree_that_is_deeper_than_pythons_stack_and_larger_than_a_request(shell: Told) -> None:
+    depth = sys.getrecursionlimit()
+    shell._ask(shell.context.zk.ensure_path("/deep" * depth))
+    assert len(shell.say("ls -R /deep").splitlines()) == depth
+    assert shell.say(f"tree {'/deep' * (depth - 100)}").count("deep  v0") == 101
+    assert "ls -R" in shell.say("tree /deep")
+    assert shell.say("deleteall /deep", "ls /deep") == "Node does not exist: /deep\n"
