@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import sys
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -57,9 +57,9 @@ def test_the_last_numbers_within_the_limits_reach_the_server(stage: Stage) -> No
 
 
 @pytest.mark.long
-def test_a_path_may_be_deeper_than_pythons_stack(stage: Stage) -> None:
+def test_a_path_may_be_deeper_than_pythons_stack(stage: Stage, amount: Callable[..., int]) -> None:
     async def story(zk: Client) -> None:
-        path = "/a" * sys.getrecursionlimit()
+        path = "/a" * amount(520, soak=1500)  # a recursion takes two frames for each part
         assert await zk.create(path, makepath=True) == path
         await zk.delete("/a", recursive=True)
         assert await zk.get_children("/") == []

@@ -6,7 +6,7 @@ import asyncio
 import io
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from unittest.mock import Mock
@@ -249,10 +249,10 @@ def test_the_highest_quota_can_be_set(shell: Told) -> None:
 
 
 @pytest.mark.long
-def test_a_tree_that_is_deeper_than_pythons_stack_and_larger_than_a_request(shell: Told) -> None:
-    depth = sys.getrecursionlimit()
-    shell._ask(shell.context.zk.ensure_path("/deep" * depth))
-    assert len(shell.say("ls -R /deep").splitlines()) == depth
-    assert shell.say(f"tree {'/deep' * (depth - 100)}").count("deep  v0") == 101
-    assert "ls -R" in shell.say("tree /deep")
-    assert shell.say("deleteall /deep", "ls /deep") == "Node does not exist: /deep\n"
+def test_a_tree_that_is_deep_and_larger_than_a_request(shell: Told, amount: Callable[..., int]) -> None:
+    depth, top = amount(102, soak=1100), "/" + "t" * 11_000
+    shell._ask(shell.context.zk.ensure_path(top + "/d" * depth))
+    assert len(shell.say(f"ls -R {top}/d").splitlines()) == depth
+    assert shell.say(f"tree {top}{'/d' * (depth - 29)}").count("d  v0") == 30
+    assert "ls -R" in shell.say(f"tree {top}")
+    assert shell.say(f"deleteall {top}", f"ls {top}") == f"Node does not exist: {top}\n"
