@@ -52,6 +52,8 @@ class Surroundings(Host, Protocol):
 class ZooKeeper(Administration):
     """One client. It is made by `consensus_lab.zookeeper.connect.connect`, or by the simulator."""
 
+    _watcher_kind = Watcher
+
     def __init__(self, cnxn: ClientCnxn, send_thread: SendThread, host: Surroundings) -> None:
         super().__init__(cnxn, send_thread, host)
         self._host: Surroundings = host
@@ -311,7 +313,7 @@ class ZooKeeper(Administration):
 
     def state_change(self) -> Watcher:
         """A watcher that fires when the connection changes next: it is lost, or it is there again."""
-        watcher, listeners = Watcher(), self.cnxn.event_thread.default_watchers
+        watcher, listeners = self._watcher_kind(), self.cnxn.event_thread.default_watchers
 
         def tell(event: WatchedEvent) -> None:
             del listeners[tell]

@@ -9,6 +9,8 @@ from collections import deque
 from collections.abc import Coroutine
 from typing import Any, TypeGuard
 
+from consensus_lab.zookeeper.connect.calls import Runnable
+
 
 async def outcome(returned: Any) -> Any:
     """The result of a user's function, which may be a plain one or an `async def`."""
@@ -17,7 +19,7 @@ async def outcome(returned: Any) -> Any:
 
 def is_unfinished(returned: object) -> TypeGuard[Coroutine[Any, Any, object]]:
     """Whether a callback has returned work that must still be run. A call that it has made goes on by itself."""
-    return isinstance(returned, Coroutine) and not asyncio.isfuture(returned)
+    return isinstance(returned, Coroutine) and not isinstance(returned, Runnable) and not asyncio.isfuture(returned)
 
 
 class InOrder:

@@ -6,10 +6,10 @@ Python's own coroutines count as true. So `if lock.acquire(blocking=False):` wou
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
-from functools import wraps
-from typing import Any, NoReturn, TypeVar, cast
+from functools import cached_property, wraps
+from typing import Any, NoReturn, TypeGuard, TypeVar, cast
 
 from consensus_lab.zookeeper.connect.answer import FORGOTTEN, Answer, begun
 
@@ -82,6 +82,67 @@ async def _result_of(answer: Answer) -> Any:
     return await answer
 
 
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    with suppress(RuntimeError):
+        return asyncio.get_running_loop()
+    return None
+
+
+def in_another_thread(loop: asyncio.AbstractEventLoop | None) -> TypeGuard[asyncio.AbstractEventLoop]:
+    """Whether this loop runs, but not in the caller's thread."""
+    return loop is not None and loop is not running_loop() and loop.is_running()
+
+
+def do_in(loop: asyncio.AbstractEventLoop | None, action: Callable[..., object], *given: object) -> None:
+    """Call a function in the thread of a loop: at once, unless that is another thread."""
+    if in_another_thread(loop):
+        loop.call_soon_threadsafe(action, *given)
+    else:
+        action(*given)
+
+
+def begin_in(loop: asyncio.AbstractEventLoop | None, make: Callable[..., Awaitable[Any]], *given: object) -> Answer:
+    """Begin `make(*given)` in a client's loop, if it has one yet.
+
+    Outside that loop, the result is only a coroutine, for `run_coroutine_threadsafe` or `run_until_complete`.
+    """
+    if running_loop() is not None and not in_another_thread(loop):
+        return begun(make(*given))
+
+    @wraps(make)  # for Python's warning if it is never awaited
+    async def later() -> Any:
+        return await make(*given)
+
+    call = Call(later())
+    if in_another_thread(loop):
+        loop.call_soon_threadsafe(call.begin_unless_taken)
+    return cast(Answer, call)
+
+
+class Runnable(Awaitable[Any]):
+    """Makes an object that can be awaited pass for a coroutine, which is all that `run_coroutine_threadsafe` takes."""
+
+    @cached_property
+    def _runs(self) -> dict[object, Generator[Any, Any, Any]]:
+        return {}  # one for each task
+
+    def send(self, value: None) -> Any:
+        return self._step(lambda run: run.send(value))
+
+    def throw(self, *error: Any) -> Any:
+        return self._step(lambda run: run.throw(*error))
+
+    def close(self) -> Any:
+        """Only a task begins a run, and it also ends it."""
+
+    def _step(self, step: Callable[[Generator[Any, Any, Any]], Any]) -> Any:
+        task = asyncio.current_task()
+        run = self._runs.pop(task, None) or self.__await__()
+        awaited = step(run)
+        self._runs[task] = run
+        return awaited
+
+
 def checked(method: F) -> F:
     """Makes an `async def` return a `Call`."""
 
@@ -93,13 +154,13 @@ def checked(method: F) -> F:
 
 
 def self_starting(method: F) -> F:
-    """The same for a call that is done even if nobody awaits it, as a request is: a plain listener cannot await."""
+    """The same for a client's call that is done even if nobody awaits it: a plain listener cannot await."""
 
     @wraps(method)
-    def call(*given: Any, **named: Any) -> Call:
-        made = Call(method(*given, **named))
-        with suppress(RuntimeError):  # another thread has no event loop, and hands the call to one
-            asyncio.get_running_loop().call_soon(made.begin_unless_taken)
+    def call(zk: Any, /, *given: Any, **named: Any) -> Call:
+        made, loop = Call(method(zk, *given, **named)), running_loop()
+        if loop is not None and not in_another_thread(zk.connection.home):  # another thread hands the call over
+            loop.call_soon(made.begin_unless_taken)
         return made
 
     return cast(F, call)

@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.client import (
     SessionExpiredError,
     Transaction,
     WatchedEvent,
+    Watcher,
     ZooKeeper,
     operations,
 )
@@ -29,14 +30,14 @@ from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.connect import kazoo_locks, kazoo_recipes, watches
-from consensus_lab.zookeeper.connect.answer import begun
 from consensus_lab.zookeeper.connect.callbacks import is_unfinished, outcome
-from consensus_lab.zookeeper.connect.calls import Call, self_starting
+from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, in_another_thread, self_starting
 from consensus_lab.zookeeper.connect.connection import Connection
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
 from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
 from consensus_lab.zookeeper.connect.shortcuts import WithClient, at_once, missing
 from consensus_lab.zookeeper.connect.words import ask
+from consensus_lab.zookeeper.recipes.basics import check_timeout
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 
 VERSION = re.compile(r"^\s*zookeeper[. ]version\s*[=:]\s*(\d+(?:\.\d+)+)", re.IGNORECASE | re.MULTILINE)
@@ -47,11 +48,18 @@ BESIDE = "use kazoo's own in a thread, on the same servers"
 class ClientTransaction(Transaction):
     """A transaction with kazoo's second name for `commit`."""
 
+    connection: Connection
     commit_async = at_once("commit")
 
 
-class Client(ZooKeeper, AsyncOnly):
+class StateChange(Watcher, Runnable):
+    """What `state_change` returns."""
+
+
+class Client(ZooKeeper, AsyncOnly, Runnable):
     """One client on asyncio. `connect` makes it."""
+
+    _watcher_kind = StateChange
 
     def __init__(self, options: Options) -> None:
         self.connection = connection = Connection(options)
@@ -64,17 +72,14 @@ class Client(ZooKeeper, AsyncOnly):
 
     def _submit_in_loop(self, packet: Packet) -> Awaitable[Any]:
         """Only the event loop may use the socket. So it also sends the request of another thread."""
-        try:
-            asyncio.get_running_loop()
-        except RuntimeError:
-            if self.connection.wanted and self.connection.loop.is_running():
-                call = Call(self._submit_later(packet))
-                self.connection.loop.call_soon_threadsafe(call.begin_unless_taken)
-                return call
+        if in_another_thread(self.connection.home):
+            return begin_in(self.connection.home, self.cnxn.queue_packet, packet)
         return self.cnxn.queue_packet(packet)
 
-    async def _submit_later(self, packet: Packet) -> Any:
-        return await self.cnxn.queue_packet(packet)
+    def add_auth(self, scheme: str, credential: str) -> Awaitable[bool]:
+        if in_another_thread(self.connection.home):
+            return begin_in(self.connection.home, super().add_auth, scheme, credential)
+        return super().add_auth(scheme, credential)
 
     # -- start and end -----------------------------------------------------------------------------------------------
 
@@ -82,17 +87,20 @@ class Client(ZooKeeper, AsyncOnly):
         """Connect, as `async with` does at its beginning. Raises NoServer after `timeout` seconds, or else after those
         of `patience`.
         """
-        _need_event_loop("start")
-        self.connection.begin()
-        return begun(self._start(timeout))
+        check_timeout(timeout)
+
+        def start() -> Awaitable[None]:
+            self.connection.begin()
+            return self._start(timeout)
+
+        return begin_in(self.connection.home, start)
 
     async def _start(self, seconds: float | None) -> None:
         await self.connection.start(self.options.patience if seconds is None else seconds)
 
     def stop(self) -> Awaitable[None]:
         """End the session and all tasks of this client, as `async with` does at its end. It can be started again."""
-        _need_event_loop("stop")
-        return begun(self.connection.stop(asyncio.current_task()))
+        return begin_in(self.connection.home, lambda: self.connection.stop(asyncio.current_task()))
 
     async def close(self) -> None:
         self.connection.wanted = False
@@ -246,7 +254,9 @@ class Client(ZooKeeper, AsyncOnly):
     # -- kazoo's other names -----------------------------------------------------------------------------------------
 
     def transaction(self) -> ClientTransaction:
-        return ClientTransaction(self._submit, self._real, self.cnxn.chroot, self._access)
+        changes = ClientTransaction(self._submit, self._real, self.cnxn.chroot, self._access)
+        changes.connection = self.connection
+        return changes
 
     add_auth_async = at_once("add_auth")
     create_async = at_once("create")
@@ -331,13 +341,3 @@ def connect(servers: Hosts = LOCAL, timeout: float = 10.0, *, patience: float = 
     if "hosts" in options and servers != LOCAL:
         raise TypeError("`hosts` is another name for `servers`: give the servers once")
     return Client(read_options(options.pop("hosts", servers), timeout, patience=patience, **options))
-
-
-def _need_event_loop(call: str) -> None:
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        raise RuntimeError(
-            f"this client is for asyncio: write `await zk.{call}()` in an `async def main()`, and then "
-            "`asyncio.run(main())`. For calls that block, use kazoo's own client on the same servers"
-        ) from None

@@ -22,6 +22,7 @@ from consensus_lab.zookeeper.client.states import KeeperState, WatchedEvent
 from consensus_lab.zookeeper.connect import obstacles
 from consensus_lab.zookeeper.connect.answer import Answer
 from consensus_lab.zookeeper.connect.callbacks import InOrder, is_unfinished
+from consensus_lab.zookeeper.connect.calls import do_in
 from consensus_lab.zookeeper.connect.errors import NoServer
 from consensus_lab.zookeeper.connect.obstacles import SHORT, LongRequests, Refusals
 from consensus_lab.zookeeper.connect.options import RECONNECTING, Options, connect_string, parsed
@@ -58,7 +59,8 @@ class Socket(asyncio.Protocol):
 
 def _not_started() -> NoReturn:
     raise ConnectionClosedError(
-        "the client is not started: write `async with connect(...) as zk:` or `await zk.start()`"
+        "the client is not started: write `async with connect(...) as zk:` or `await zk.start()`, in an "
+        "`async def`. For calls that block, use kazoo's own client on the same servers"
     )
 
 
@@ -66,6 +68,7 @@ class Connection:
     """Gives one client its sockets, clock and random numbers. It needs an event loop only from `begin` on."""
 
     loop: asyncio.AbstractEventLoop
+    home: asyncio.AbstractEventLoop | None = None  # the same, but None until `begin`
 
     def __init__(self, options: Options) -> None:
         self._options = options
@@ -126,7 +129,7 @@ class Connection:
         if self.cnxn.state in ENDED:
             work.close()
         else:
-            self.keep(self._finish(work))
+            do_in(self.loop, self.keep, self._finish(work))
 
     async def let_go(self, work: Coroutine[Any, Any, bool | None]) -> bool | None:
         """See `recipes.basics.let_go`. In a `finally` or `__aexit__`, `sys.exception` tells why the block ends."""
@@ -166,7 +169,7 @@ class Connection:
         cnxn, self.wanted = self.cnxn, True
         if cnxn.state not in ENDED:
             return
-        self.loop = asyncio.get_running_loop()
+        self.loop = self.home = asyncio.get_running_loop()
         self.future = partial(Answer, loop=self.loop)
         self.me = "-".join(filter(None, [self._options.name, uuid.uuid4().hex]))
         self.was_served, cnxn.refusal, self._refusals = False, "", Refusals(self.loop.time())

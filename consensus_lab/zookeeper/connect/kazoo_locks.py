@@ -14,7 +14,7 @@ from kazoo.exceptions import CancelledError
 from consensus_lab.zookeeper.client import NoNodeError, SessionExpiredError, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.connect.callbacks import outcome
-from consensus_lab.zookeeper.connect.calls import checked
+from consensus_lab.zookeeper.connect.calls import checked, do_in
 from consensus_lab.zookeeper.connect.kazoo_recipes import FIRST_LOOK, in_any_session, is_short, lasting
 from consensus_lab.zookeeper.recipes import locks, semaphore
 from consensus_lab.zookeeper.recipes.basics import check_timeout
@@ -42,6 +42,9 @@ class Contender(AsyncOnly):
 
     def cancel(self) -> None:
         """End the wait of `acquire`, which then raises kazoo's CancelledError."""
+        do_in(self.zk.connection.home, self._cancel)
+
+    def _cancel(self) -> None:
         self.cancelled = True
         if self._wait is not None and not self._wait.expired():
             self._wait.reschedule(0)

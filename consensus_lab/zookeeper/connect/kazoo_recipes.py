@@ -12,7 +12,7 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
 from consensus_lab.zookeeper.client import ConnectionClosedError, KeeperState, SessionExpiredError, ZooKeeper
-from consensus_lab.zookeeper.connect.calls import Call, F, NotYet, checked
+from consensus_lab.zookeeper.connect.calls import Call, F, NotYet, Runnable, checked
 from consensus_lab.zookeeper.recipes import barriers, membership, naming, queues
 from consensus_lab.zookeeper.recipes.basics import check_timeout, within
 
@@ -202,7 +202,7 @@ class DoubleBarrier(barriers.DoubleBarrier):
         return self.clients
 
 
-class Value(NotYet):
+class Value(NotYet, Runnable):
     """`counter.value`, which is a property in kazoo and a method in the course. It can be awaited in both ways."""
 
     advice = "a counter's value must be read from ZooKeeper: write `await counter.value`"

@@ -6,7 +6,8 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 
-from consensus_lab.zookeeper.connect.answer import Answer, begun
+from consensus_lab.zookeeper.connect.answer import Answer
+from consensus_lab.zookeeper.connect.calls import begin_in
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.connect.client import Client
@@ -17,9 +18,9 @@ T = TypeVar("T")
 def at_once(name: str) -> Callable[..., Answer]:
     """The method `name_async`. The call begins at once, also if it consists of several requests."""
 
-    def call(self: object, *given: Any, **named: Any) -> Answer:
+    def call(self: Any, *given: Any, **named: Any) -> Answer:
         method: Callable[..., Awaitable[Any]] = getattr(self, name)
-        return begun(method(*given, **named))
+        return begin_in(self.connection.home, partial(method, *given, **named))
 
     call.__name__ = f"{name}_async"
     return call

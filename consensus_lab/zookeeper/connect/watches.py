@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Callable, Generator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Self, TypeVar
@@ -32,8 +32,9 @@ from consensus_lab.zookeeper.client.errors import (
     SessionMovedError,
     ThrottledOpError,
 )
-from consensus_lab.zookeeper.connect.answer import Answer, begun
+from consensus_lab.zookeeper.connect.answer import Answer
 from consensus_lab.zookeeper.connect.callbacks import outcome
+from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, do_in
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -47,7 +48,7 @@ PAUSE = 0.5
 """Seconds before it is tried again."""
 
 
-class LastingWatch(ABC):
+class LastingWatch(Runnable):
     """What both watches share. One task at a time reads and calls the function, so its calls are in order."""
 
     outlives_session = True
@@ -74,9 +75,12 @@ class LastingWatch(ABC):
             raise ConfigurationError(f"this {type(self).__name__} has a function already: make another one")
         self._accept(func)
         self._func = func
+        do_in(self._zk.connection.home, self._begin)
+        return func
+
+    def _begin(self) -> None:
         self._zk.cnxn.event_thread.default_watchers[self._connection_changed] = None
         self._connection_changed(WatchedEvent(EventType.NONE, self._zk.client_state, None))
-        return func
 
     def __await__(self) -> Generator[Any, Any, Self]:
         """Wait until the function was called once. Raises what the first read or call has raised."""
@@ -96,6 +100,9 @@ class LastingWatch(ABC):
     def stop(self) -> None:
         """Call the function no more."""
         self.stopped = True
+        do_in(self._zk.connection.home, self._end)
+
+    def _end(self) -> None:
         self._settled.set()
         self._zk.cnxn.event_thread.default_watchers.pop(self._connection_changed, None)
 
@@ -233,7 +240,7 @@ class PatientChildrenWatch:
         self.client, self.path, self.time_boundary = client, path, time_boundary
 
     def start(self) -> Answer:
-        return begun(self._settle())
+        return begin_in(self.client.connection.home, self._settle)
 
     async def _settle(self) -> tuple[list[str], Answer]:
         while True:

@@ -192,9 +192,9 @@ def test_a_call_in_a_condition_is_warned_of(stage: Stage) -> None:
 def test_a_client_outside_asyncio_says_what_to_write() -> None:
     zk = KazooClient(hosts="127.0.0.1:1")
     assert (zk.state, zk.connected, zk.client_id) == (KazooState.LOST, False, None)
-    with pytest.raises(RuntimeError, match=r"write `await zk.start\(\)`"):
+    with pytest.warns(RuntimeWarning, match="start.* was never awaited"):
         zk.start()
-    with pytest.raises(ConnectionClosedError, match="not started"):
+    with pytest.raises(ConnectionClosedError, match=r"not started.*`await zk.start\(\)`.*kazoo's own"):
         zk.get("/")
 
 
