@@ -316,11 +316,12 @@ class ZooKeeper(Administration):
         watcher, listeners = self._watcher_kind(), self.cnxn.event_thread.default_watchers
 
         def tell(event: WatchedEvent) -> None:
-            del listeners[tell]
+            listeners.pop(tell, None)
             watcher.fire(event)
 
         watcher.arm(self._host.future)
         listeners[tell] = None
+        watcher.at_exit["state"] = lambda: listeners.pop(tell, None)
         return watcher
 
     async def first(self, *watchers: Watcher) -> WatchedEvent:
@@ -329,7 +330,11 @@ class ZooKeeper(Administration):
         either.arm(self._host.future)
         for watcher in watchers:
             watcher.also_tell(either)
-        return await either
+        try:
+            return await either
+        finally:
+            for watcher in watchers:
+                watcher.stop_telling(either)
 
     def sleep(self, seconds: float) -> Awaitable[None]:
         """Wait: the only clock of a recipe that is to be simulated, too."""

@@ -71,6 +71,15 @@ class ClientWatchManager:
         """Remember to call it. The same watcher on the same path is called once."""
         self.watches[kind].setdefault(path, {})[watcher] = None
 
+    def unregister(self, kind: WatchKind, path: str, watcher: Watching) -> bool:
+        """Forget one watcher. Returns whether it was there."""
+        watchers = self.watches[kind].get(path, {})
+        if found := watcher in watchers:
+            del watchers[watcher]
+            if not watchers:
+                del self.watches[kind][path]
+        return found
+
     def promised(self, asked: WatchKind, type: OpCode, error: int) -> WatchKind | None:
         """The kind of watch that the server has set after it has answered a request with a watch. None: no watch."""
         if not error:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from typing import Any
+from typing import Any, Self
 
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.client.packet import Reply
@@ -14,6 +14,7 @@ class Watcher:
     """Waits for one event: give it to a read, and then await it. For the next change, give it to a read again.
 
     `await` raises SessionExpiredError if the session ends before, because then the server does not watch any more.
+    A watch stays until it fires. `with Watcher() as changed:` takes it back from a real server at the end of the block.
     """
 
     def __init__(self) -> None:
@@ -23,6 +24,19 @@ class Watcher:
         self._watched = False  # whether a server watches for one of the others
         self._replies: list[Reply] = []  # one for each `await`, because a cancelled task cancels its own
         self._others: list[Watcher] = []
+        self.in_block = False
+        self.at_exit: dict[object, Callable[[], object]] = {}  # how to take back each of its watches
+
+    def __enter__(self) -> Self:
+        self.in_block = True
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        steps, self.at_exit, self.in_block = self.at_exit, {}, False
+        if steps and not self._replies and not self._others:  # otherwise another task still waits for it
+            self._waits, self._asked = self._event is not None, 0
+            for take_back in steps.values():
+                take_back()
 
     def arm(self, future: Callable[[], Reply]) -> None:
         """Note that a read uses this watcher. If it already waits, it continues to wait."""
@@ -60,6 +74,10 @@ class Watcher:
             other.fire(self._event)
         else:
             self._others.append(other)
+
+    def stop_telling(self, other: Watcher) -> None:
+        """Undo `also_tell`."""
+        self._others = [each for each in self._others if each is not other]
 
     def __await__(self) -> Generator[Any, Any, WatchedEvent]:
         if not self._waits:

@@ -7,6 +7,7 @@ import re
 import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
+from functools import partial
 from typing import Any, Self
 
 from kazoo.exceptions import KazooException
@@ -31,11 +32,12 @@ from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.connect import kazoo_locks, kazoo_recipes, watches
 from consensus_lab.zookeeper.connect.callbacks import is_unfinished, outcome
-from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, in_another_thread, self_starting
+from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, do_in, in_another_thread, self_starting
 from consensus_lab.zookeeper.connect.connection import Connection
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
 from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
 from consensus_lab.zookeeper.connect.shortcuts import WithClient, at_once, missing
+from consensus_lab.zookeeper.connect.unused_watches import UnusedWatches
 from consensus_lab.zookeeper.connect.words import ask
 from consensus_lab.zookeeper.recipes.basics import check_timeout
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
@@ -65,6 +67,7 @@ class Client(ZooKeeper, AsyncOnly, Runnable):
         self.connection = connection = Connection(options)
         super().__init__(connection.cnxn, connection.send_thread, connection)
         self.options = options
+        self._unused = UnusedWatches(connection)
         self.logger = options.log
         self.default_acl = options.default_acl
         self.repairs_paths = True  # the shell refuses what zkCli refuses
@@ -72,9 +75,14 @@ class Client(ZooKeeper, AsyncOnly, Runnable):
 
     def _submit_in_loop(self, packet: Packet) -> Awaitable[Any]:
         """Only the event loop may use the socket. So it also sends the request of another thread."""
+        if isinstance(watcher := packet.watcher, Watcher) and watcher.in_block:
+            watcher.at_exit[self, packet.path] = partial(self._unwatch, watcher, packet.path)
         if in_another_thread(self.connection.home):
             return begin_in(self.connection.home, self.cnxn.queue_packet, packet)
         return self.cnxn.queue_packet(packet)
+
+    def _unwatch(self, watcher: Watching, real_path: str) -> None:
+        do_in(self.connection.home, self._unused.drop, watcher, real_path)
 
     def add_auth(self, scheme: str, credential: str) -> Awaitable[bool]:
         if in_another_thread(self.connection.home):

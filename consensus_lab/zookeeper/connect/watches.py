@@ -105,6 +105,7 @@ class LastingWatch(Runnable):
     def _end(self) -> None:
         self._settled.set()
         self._zk.cnxn.event_thread.default_watchers.pop(self._connection_changed, None)
+        self._zk._unwatch(self._changed, self._zk._real(self.path))
 
     def _connection_changed(self, event: WatchedEvent) -> None:
         if event.state not in ENDED:
@@ -189,13 +190,14 @@ class DataWatch(LastingWatch):
         super()._changed(event)
 
     async def _read(self) -> tuple[object, tuple[Any, ...]]:
-        while True:
+        while not self.stopped:
             try:
                 data, stat = await self._zk.get(self.path, self._changed)
                 return stat.mzxid, (data, stat)
             except NoNodeError:
-                if not await self._zk.exists(self.path, self._changed):
-                    return None, (None, None)
+                if self.stopped or not await self._zk.exists(self.path, self._changed):
+                    break
+        return None, (None, None)
 
 
 class ChildrenWatch(LastingWatch):
@@ -245,10 +247,20 @@ class PatientChildrenWatch:
     async def _settle(self) -> tuple[list[str], Answer]:
         while True:
             changed = Answer()
-            children = await self.client.retry(self.client.get_children, self.path, partial(_note_time, changed))
-            await asyncio.sleep(self.time_boundary)
+            try:
+                children = await self.client.retry(self.client.get_children, self.path, self._watcher_for(changed))
+                await asyncio.sleep(self.time_boundary)
+            except BaseException:
+                changed.cancel()
+                raise
             if not changed.done():
                 return children, changed
+
+    def _watcher_for(self, changed: Answer) -> Callable[[WatchedEvent], None]:
+        """It is taken back if `changed` is cancelled."""
+        watcher, path = partial(_note_time, changed), self.client._real(self.path)
+        changed.add_done_callback(lambda _: self.client._unwatch(watcher, path))
+        return watcher
 
 
 def _note_time(changed: Answer, event: WatchedEvent) -> None:

@@ -51,10 +51,10 @@ class Barrier(Recipe):
 
     async def _until_deleted(self) -> None:
         while True:
-            changed = Watcher()
-            if not await again(self.zk.exists, self.path, watch=changed):
-                return
-            await changed
+            with Watcher() as changed:
+                if not await again(self.zk.exists, self.path, watch=changed):
+                    return
+                await changed
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:
@@ -118,18 +118,21 @@ class DoubleBarrier(Recipe, AsyncOnly):
 
     async def _come_in(self) -> None:
         """The watch is set before this client can be counted, so it cannot miss the creation of `ready`."""
+        self._take_new_name()
         while True:
-            self._take_new_name()
-            while await again(self.zk.exists, f"{self.path}/{READY}", watch=(ready := _Ready())):
-                await self._wait_for_last_round()
-            if await self._arrives_in_time(ready):
-                break
-            await delete_once(self.zk, f"{self.path}/{self.mine}")
-        present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
-        if len(present) >= self.clients:
-            await create_once(self.zk, f"{self.path}/{READY}")
-        else:
-            await ready
+            with _Ready() as ready:
+                if await again(self.zk.exists, f"{self.path}/{READY}", watch=ready):
+                    await self._wait_for_last_round()
+                elif await self._arrives_in_time(ready):
+                    present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
+                    if len(present) >= self.clients:
+                        await create_once(self.zk, f"{self.path}/{READY}")
+                    else:
+                        await ready
+                    return
+                else:
+                    await delete_once(self.zk, f"{self.path}/{self.mine}")
+                    self._take_new_name()
 
     def _take_new_name(self) -> None:
         """The node of a cancelled call may still exist, and is deleted soon."""
@@ -163,12 +166,12 @@ class DoubleBarrier(Recipe, AsyncOnly):
 
     async def _wait_for_last_round(self) -> None:
         """Wait for a change in the round before. If all its clients have crashed, nobody else deletes its `ready`."""
-        changed = Watcher()
-        names = await children_of(self.zk, self.path, changed)
-        if names == [READY]:
-            await delete_once(self.zk, f"{self.path}/{READY}")
-        elif READY in names:
-            await changed
+        with Watcher() as changed:
+            names = await children_of(self.zk, self.path, changed)
+            if names == [READY]:
+                await delete_once(self.zk, f"{self.path}/{READY}")
+            elif READY in names:
+                await changed
 
     async def leave(self) -> None:
         """Leave, and wait until all have left. The first client by name leaves last, so that all others watch one node.
@@ -218,12 +221,12 @@ class DoubleBarrier(Recipe, AsyncOnly):
         """Wait until a member's node is deleted. kazoo uses the same name in each round, so a node that was created
         after the zxid at which the member was seen is not the member's.
         """
-        changed = Watcher()
-        stat = await again(self.zk.exists, f"{self.path}/{name}", watch=changed)
-        if stat and stat.czxid > members[name]:
-            del members[name]
-        elif stat:
-            await changed
+        with Watcher() as changed:
+            stat = await again(self.zk.exists, f"{self.path}/{name}", watch=changed)
+            if stat and stat.czxid > members[name]:
+                del members[name]
+            elif stat:
+                await changed
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

@@ -98,11 +98,11 @@ class Follower(Recipe):
         A node that does not exist counts as empty.
         """
         while True:
-            changed = Watcher()
-            data = await data_of(self.zk, self.path, watch=changed)
-            if data != known:
-                return data
-            await changed
+            with Watcher() as changed:
+                data = await data_of(self.zk, self.path, watch=changed)
+                if data != known:
+                    return data
+                await changed
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

@@ -52,12 +52,12 @@ class Worker:
         """The name of the next command, when there is one."""
         last = await self.last_done()
         while True:
-            given = Watcher()
-            names = await children_of(self.zk, self.commands, watch=given)
-            later = [name for name in names if number(name) > last]
-            if later:
-                return min(later, key=number)
-            await given
+            with Watcher() as given:
+                names = await children_of(self.zk, self.commands, watch=given)
+                later = [name for name in names if number(name) > last]
+                if later:
+                    return min(later, key=number)
+                await given
 
     async def do_next(self, do: Do) -> None:
         """Do the next command, and note it afterwards."""

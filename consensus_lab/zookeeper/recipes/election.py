@@ -29,9 +29,9 @@ class Election(Lock):
         """Wait to be elected, and lead. The watcher that `lead` is given fires when the connection is lost."""
         _refuse_misfit(lead, args, kwargs)
         async with self:
-            lost = self.zk.state_change()
-            if self.zk.state is KazooState.CONNECTED:
-                await _awaitable(lead(lost, *args, **kwargs))
+            with self.zk.state_change() as lost:
+                if self.zk.state is KazooState.CONNECTED:
+                    await _awaitable(lead(lost, *args, **kwargs))
 
 
 HOW_TO_LEAD = (

@@ -73,9 +73,9 @@ class Lock(Recipe, AsyncOnly):
 
     async def wait_until_gone(self, name: str) -> None:
         """Wait until a node is deleted. It may already be deleted since the list was read."""
-        gone = Watcher()
-        if await again(self.zk.exists, f"{self.path}/{name}", watch=gone):
-            await gone
+        with Watcher() as gone:
+            if await again(self.zk.exists, f"{self.path}/{name}", watch=gone):
+                await gone
 
     async def before(self) -> str | None:
         """The nearest node that this client has to wait for."""
@@ -209,10 +209,10 @@ class HerdLock(Lock):
 
     async def wait_for_turn(self) -> None:
         while True:
-            changed = Watcher()
-            if not any(map(self.must_wait_for, await self.line(changed))):
-                return
-            await changed
+            with Watcher() as changed:
+                if not any(map(self.must_wait_for, await self.line(changed))):
+                    return
+                await changed
 
 
 class HerdWriteLock(HerdLock, WriteLock):

@@ -70,11 +70,11 @@ class Party(Recipe, AsyncOnly):
     async def changes(self, known: frozenset[str]) -> tuple[frozenset[str], frozenset[str]]:
         """Wait until the list differs from this one. Returns the members that joined and those that left."""
         while True:
-            changed = Watcher()
-            now = await self.members(watch=changed)
-            if now != known:
-                return now - known, known - now
-            await changed
+            with Watcher() as changed:
+                now = await self.members(watch=changed)
+                if now != known:
+                    return now - known, known - now
+                await changed
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

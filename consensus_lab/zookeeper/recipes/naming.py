@@ -11,7 +11,7 @@ from typing import Any, Literal, NoReturn
 from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, NoNodeError, ZooKeeper, again, enter, leave
 from consensus_lab.zookeeper.client.arguments import whole
 from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once, delete_once, number
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, commit_once, delete_once, number
 
 NODES = ("/ids", "/counter")
 """The nodes that the recipes of this file need."""
@@ -27,8 +27,16 @@ class Numbers(Recipe):
                 made = await self.zk.create(f"{self.path}/id-", ephemeral=True, sequence=True, makepath=True)
             except ConnectionLoss:
                 continue  # the first number may be lost, but a new one is fine
+            except BaseException:  # such as a time limit: the node may be created all the same
+                self.zk.in_background(self._delete_own_nodes())
+                raise
             self.zk.in_background(delete_once(self.zk, made))
             return number(made)
+
+    async def _delete_own_nodes(self) -> None:
+        for path in await again(self.zk.get_ephemerals, prefix := f"{self.path}/id-"):
+            if path[:-DIGITS] == prefix:
+                await delete_once(self.zk, path)
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

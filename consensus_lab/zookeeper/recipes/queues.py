@@ -86,12 +86,12 @@ class Queue(_AnyQueue):
     async def get(self) -> bytes:
         """Take the first element. If the queue is empty, wait for one."""
         while True:
-            changed = Watcher()
-            for name in await self._elements(watch=changed):
-                value = await self._take(name)
-                if value is not None:
-                    return value
-            await changed
+            with Watcher() as changed:
+                for name in await self._elements(watch=changed):
+                    value = await self._take(name)
+                    if value is not None:
+                        return value
+                await changed
 
     async def poll(self) -> bytes | None:
         """Take the first element. If the queue is empty, return None, as kazoo's `get` does."""
@@ -198,15 +198,15 @@ class LockingQueue(_AnyQueue):
 
     async def _get(self, *, waits: bool) -> bytes | None:
         while True:
-            changed, freed = Watcher(), Watcher()
-            waiting = entries(await children_of(self.zk, f"{self.path}/entries", changed))
-            taken = await children_of(self.zk, f"{self.path}/taken", freed)
-            for name in waiting:
-                if name not in taken and (value := await self._take(name)) is not None:
-                    return value
-            if not waits:
-                return None
-            await self.zk.first(changed, freed)
+            with Watcher() as changed, Watcher() as freed:
+                waiting = entries(await children_of(self.zk, f"{self.path}/entries", changed))
+                taken = await children_of(self.zk, f"{self.path}/taken", freed)
+                for name in waiting:
+                    if name not in taken and (value := await self._take(name)) is not None:
+                        return value
+                if not waits:
+                    return None
+                await self.zk.first(changed, freed)
 
     async def _take(self, name: str) -> bytes | None:
         """Mark an element as taken, and return it; None if another consumer was quicker."""

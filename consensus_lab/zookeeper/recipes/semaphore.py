@@ -38,14 +38,14 @@ class Semaphore(Recipe, AsyncOnly):
     async def take_lease(self, *, waits: bool) -> bool:
         """Count the leases, and add this client's when there is room. Its name is unique, so a lost answer is safe."""
         while True:
-            changed = Watcher() if waits else None
-            if len(await children_of(self.zk, self.path, changed)) < self.max_leases:
-                lease = f"{self.path}/{self.mine}"
-                await create_once(self.zk, lease, self.identifier.encode(), ephemeral=True, makepath=True)
-                return True
-            if changed is None:
-                return False
-            await changed
+            with Watcher() as changed:
+                if len(await children_of(self.zk, self.path, changed if waits else None)) < self.max_leases:
+                    lease = f"{self.path}/{self.mine}"
+                    await create_once(self.zk, lease, self.identifier.encode(), ephemeral=True, makepath=True)
+                    return True
+                if not waits:
+                    return False
+                await changed
 
     async def take_lease_in_turn(self, *, waits: bool) -> bool:
         """The lock is next to the path, because each child counts as a lease."""

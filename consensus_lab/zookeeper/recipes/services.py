@@ -56,7 +56,8 @@ class Instance:
             try:
                 await self.register()
                 while True:
-                    await self.zk.state_change()
+                    with self.zk.state_change() as changed:
+                        await changed
             except ConnectionClosedError:  # by the program, which wants no new session
                 return
             except SessionExpiredError:
