@@ -12,13 +12,14 @@ PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-c
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab test test-all soak test-ensemble check sentences site bench fuzz
+.PHONY: help lab test test-all soak test-ensemble test-windows check sentences site bench fuzz
 help:
 	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
 	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"
 	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (SEED: repeat a run)"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
+	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
 	@echo "make check     lint, types, import layers, and the lengths of files"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
@@ -47,6 +48,9 @@ soak: $(VENV)/.installed-test
 
 test-ensemble: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)
+
+test-windows: $(VENV)/.installed-test
+	@$(BIN)/python -m tests.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
 
 check: $(VENV)/.installed-test
 	$(BIN)/ruff check .

@@ -53,8 +53,6 @@ HEADINGS = {
 }
 """The commands with their short help texts, as `--help` lists them."""
 VERBS = {verb: text for verbs in HEADINGS.values() for verb, text in verbs.items()}
-NOT_ON_WINDOWS = ("fcntl", "resource")
-"""Modules of Python that real processes and the server need."""
 EXIT_CODES = (
     "0    success",
     "1    a check failed: an invariant is violated, or a test fails",
@@ -115,10 +113,6 @@ class LazyGroup(click.Group):
         except (KeyboardInterrupt, click.Abort):  # Abort: Ctrl-C at a prompt
             click.echo("\nconsensus-lab: interrupted", err=True)
             ctx.exit(ExitCode.INTERRUPTED)
-        except ModuleNotFoundError as error:
-            if error.name not in NOT_ON_WINDOWS:
-                raise
-            fail("this command needs Linux or macOS. On Windows install WSL ('wsl --install') and run it there")
         except OSError as error:
             discard_output()
             if error.errno == errno.EPIPE:  # say nothing, as other programs do

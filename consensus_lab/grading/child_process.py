@@ -11,7 +11,6 @@ import math
 import os
 import re
 import secrets
-import signal
 import subprocess
 import tempfile
 import time
@@ -26,6 +25,7 @@ from consensus_lab.grading.credit.signed_log import signed_events
 from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.lessons import PACKAGE
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.platforms.processes import end_group, start_group
 
 SILENCE = 600.0
 """Seconds without news from the tests after which they are given up. Only on an extremely busy machine is that long."""
@@ -135,25 +135,11 @@ class ChildProcesses:
 def started(command: list[str], output: Path) -> Iterator[Running]:
     """A process, which is ended here with all that it started."""
     with output.open("wb") as file:
-        process = subprocess.Popen(
-            command,
-            env=surroundings(),
-            stdin=subprocess.DEVNULL,
-            stdout=file,
-            stderr=subprocess.STDOUT,
-            start_new_session=True,
-        )
+        process = start_group(command, env=surroundings(), stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     try:
         yield process
     finally:
         end_group(process)
-
-
-def end_group(process: subprocess.Popen[bytes]) -> None:
-    """End a process that has a session of its own, and all that it started."""
-    with suppress(ProcessLookupError, PermissionError):  # of macOS, for a group that has ended
-        os.killpg(process.pid, signal.SIGKILL) if hasattr(os, "killpg") else process.kill()
-    process.wait()
 
 
 def ended(process: Running, log: Path, on_news: Callable[[], None], deadline: float) -> bool:

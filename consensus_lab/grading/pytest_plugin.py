@@ -50,7 +50,7 @@ from consensus_lab.sim.trace_files import Filing, filing
 LEDGER = "consensus-lab-ledger"
 LIMIT = 20.0  # seconds of processor time for one test, unless its mark says otherwise; the library takes about one
 STAGE_LIMIT = 120.0  # the same in a project. Budgets of events end a stage long before, also on a slow machine
-NO_SERVER = "Left out, which costs no points: '{test}'. It needs a real server, and on Windows that runs only in WSL."
+NO_SERVER = "Left out, which costs no points: '{test}'. It needs a real server, which cannot run on this system."
 NO_PROGRAM = "Left out, which costs no points: '{test}'. It needs a program that is not installed."
 OTHER_CASES = (
     "hypothesis {version} is installed, which may draw other cases than your teacher's grader. For the same marks: "

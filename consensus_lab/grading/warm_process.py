@@ -26,10 +26,11 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, NoReturn
 
-from consensus_lab.grading.child_process import Running, Start, end_group, started, surroundings
+from consensus_lab.grading.child_process import Running, Start, started, surroundings
 from consensus_lab.grading.grade import PLUGIN
 from consensus_lab.grading.same_marks.imports import import_ahead
 from consensus_lab.language.catalogue import choose
+from consensus_lab.net.platforms.processes import end_group, start_group
 
 KILLED = -9
 ONCE = "--once"
@@ -65,10 +66,7 @@ def warm_start(tests: Path, count: int) -> Iterator[Start]:
 
 def _warming(tests: Path, *options: str) -> subprocess.Popen[bytes]:
     command, pipe = [sys.executable, "-P", "-m", __name__, str(tests), *options], subprocess.PIPE
-    quiet = subprocess.DEVNULL  # Ctrl-C on Windows reaches it, too, and its traceback is of no use
-    return subprocess.Popen(
-        command, bufsize=0, env=surroundings(), stdin=pipe, stdout=pipe, stderr=quiet, start_new_session=True
-    )
+    return start_group(command, bufsize=0, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
 
 
 def _ask(process: subprocess.Popen[bytes], command: list[str], output: Path) -> None:

@@ -17,14 +17,12 @@ and would report success (Rebello et al., 2020).
 
 from __future__ import annotations
 
-import fcntl
 import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from consensus_lab.net.codec import Codec
-from consensus_lab.net.disk import datasync, fsync
 from consensus_lab.net.errors import (
     JournalCorruptError,
     JournalError,
@@ -33,6 +31,7 @@ from consensus_lab.net.errors import (
     MalformedError,
 )
 from consensus_lab.net.journal_format import MAGIC, framed, next_intact, scan, unfinished_magic
+from consensus_lab.net.platforms.disk import datasync, fsync, lock_file, open_file, sync_path, write_all
 
 
 class Journal:
@@ -81,13 +80,13 @@ class Journal:
     def _open(self) -> int:
         try:
             self.path.parent.mkdir(parents=True, exist_ok=True)
-            return os.open(self.path, os.O_CREAT | os.O_RDWR | os.O_APPEND | os.O_CLOEXEC, 0o600)
+            return open_file(self.path, os.O_CREAT | os.O_RDWR | os.O_APPEND, 0o600)
         except OSError as error:
             raise JournalFailedError(self.path, f"cannot open this journal: {error.strerror}") from error
 
     def _lock(self) -> None:
         try:
-            fcntl.flock(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            lock_file(self._file)
         except BlockingIOError:
             sentence = "another process has this journal open; a journal belongs to one node, and a node to one process"
             raise JournalInUseError(self.path, sentence) from None
@@ -123,11 +122,7 @@ class Journal:
         try:
             fsync(self._file)
             for named in (self.path, *self._new_folders):
-                directory = os.open(named.parent, os.O_RDONLY)
-                try:
-                    fsync(directory)  # otherwise a crash could remove the whole file or folder
-                finally:
-                    os.close(directory)
+                sync_path(named.parent)  # otherwise a crash could remove the whole file or folder
         except OSError as error:
             raise self._failure(error) from error
 
@@ -180,9 +175,7 @@ class Journal:
         if self._failed or self._file < 0:
             raise JournalFailedError(self.path, "closed" if self._file < 0 else "an earlier write to it failed")
         try:
-            written = os.write(self._file, data)
-            while written < len(data):  # interrupted by a signal, or the disk is nearly full
-                written += os.write(self._file, data[written:])
+            write_all(self._file, data)
             datasync(self._file)
         except OSError as error:
             raise self._failure(error) from error

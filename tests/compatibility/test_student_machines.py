@@ -32,7 +32,7 @@ IN_A_HURRY = "from consensus_lab.grading import process_limits\nprocess_limits.S
 def python(system: str, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
     """Run Python there. On Windows, what is printed into a pipe is in GBK, as in China."""
     encoding = "gbk" if system == "windows" else "utf-8"
-    surroundings = os.environ | {"PYTHONPATH": str(Path(__file__).with_name(system)), "PYTHONIOENCODING": encoding}
+    surroundings = os.environ | {"PYTHONPATH": str(Path(__file__).parent / system), "PYTHONIOENCODING": encoding}
     return subprocess.run(
         [sys.executable, *words], cwd=folder, env=surroundings, capture_output=True, encoding=encoding, check=False
     )
@@ -67,18 +67,17 @@ def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, ex
     assert report["score"] == report["max_score"] > 0
 
 
-def test_on_windows_a_test_with_a_real_server_is_left_out_and_costs_no_points(tmp_path: Path):
-    code, said, report = graded("windows", tmp_path, find_lesson("12").read("solution.py"), "1")
-    assert (code, report["status"]) == (0, "pass")
-    assert report["score"] == report["max_score"] > 0
-    assert "real server" not in report["rubric"]
-    assert "Left out, which costs no points: 'your lock and kazoo's exclude each other on a real server'" in said
+def test_on_windows_a_recipe_is_tried_on_a_real_server(tmp_path: Path):
+    code, _, report = graded("windows", tmp_path, find_lesson("12").read("solution.py"), "1")
+    assert (code, report["status"], report["left_out"]) == (0, "pass", [])
+    assert "real server" in report["rubric"]
 
 
-def test_on_windows_an_exercise_that_is_left_out_as_a_whole_has_not_passed(tmp_path: Path):
-    code, said, report = graded("windows", tmp_path, find_lesson("16").read("solution.py"), "MyEnsemble")
+def test_without_servers_an_exercise_that_is_left_out_as_a_whole_has_not_passed(tmp_path: Path):
+    (tmp_path / "sitecustomize.py").write_text("from consensus_lab.grading import servers\nservers.has_server = bool")
+    code, said, report = graded(str(tmp_path), tmp_path, find_lesson("16").read("solution.py"), "MyEnsemble")
     assert (code, report["status"], report["max_score"]) == (3, "unjudged", 0)
-    assert "WSL" in said
+    assert "It needs a real server, which cannot run on this system" in said
 
 
 @pytest.mark.parametrize("lesson", ["10", "11", "12", "13", "14", "16"])
@@ -123,10 +122,3 @@ def test_the_screen_steps_through_a_recipe_and_saves_it(tmp_path: Path, system: 
     assert done.returncode == 0, done.stderr
     assert (tmp_path / "cursor").read_text("utf-8") == "2\n"
     assert [file.name for file in tmp_path.glob("*.trace")] == ["lock.py-recipe-1.trace"]
-
-
-def test_on_windows_an_ensemble_says_what_to_install_and_writes_nothing(tmp_path: Path):
-    refused = lab("windows", tmp_path, "zk", "ensemble", "--data", "servers")
-    assert (refused.returncode, refused.stdout, refused.stderr.count("\n")) == (1, "", 1)
-    assert "install WSL" in refused.stderr
-    assert not list(tmp_path.iterdir())

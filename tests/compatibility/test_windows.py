@@ -1,4 +1,4 @@
-"""On Windows the screen, the lessons and the checker work; other commands say what to install.
+"""On Windows the screen, the lessons, the checker and real servers work.
 
 There is no Windows here. `windows/sitecustomize.py` takes from consensus_lab the modules, functions and file names that
 Windows lacks, in these processes and in those that they start.
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.compatibility.short_set import run_short_set
+from tests.compatibility.short_set import run_short_set, run_tests
 from tests.zookeeper.serve.serving import serving
 
 pytestmark = pytest.mark.long
@@ -32,12 +32,11 @@ def test_the_screen_the_lessons_and_the_checker_work():
     run_short_set(sys.executable, WITHOUT_UNIX)
 
 
-@pytest.mark.parametrize("command", ["zk serve", "run multi-paxos/normal --on tcp"])
-def test_a_command_that_needs_unix_says_what_to_install(tmp_path: Path, command: str):
-    refused = run(*command.split(), folder=tmp_path)
-    assert refused.returncode == 1
-    assert refused.stderr.endswith("On Windows install WSL ('wsl --install') and run it there\n")
-    assert refused.stderr.count("\n") == 1
+@pytest.mark.parametrize(
+    "tests", ["takes_over or on_tcp or fixture or (behind and down)", pytest.param("", marks=pytest.mark.soak)]
+)
+def test_real_servers_work(tests: str):
+    run_tests(sys.executable, WITHOUT_UNIX, "tests/compatibility/live/servers.py", "-k", tests)
 
 
 def test_the_shell_talks_to_a_server(tmp_path: Path):

@@ -1,10 +1,8 @@
 """Real and simulated ZooKeeper servers on which a student's answer is tried."""
 
+import sys
+
 
 def has_server() -> bool:
-    """Whether our ZooKeeper server can run on this system. It locks its files as Unix does."""
-    try:
-        import fcntl  # noqa: F401
-    except ImportError:
-        return False
-    return True
+    """Whether our ZooKeeper server can run on this system. WebAssembly has neither sockets nor processes."""
+    return sys.platform != "emscripten"

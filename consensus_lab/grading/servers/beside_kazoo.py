@@ -150,7 +150,7 @@ def play(kind: type, question: str, story: Story, *, root: str = "") -> None:
     """
     __tracebackhide__ = True
     if not has_server():
-        pytest.skip(tr("it needs a real server, and on Windows that runs only in WSL"))
+        pytest.skip(tr("it needs a real server, which cannot run on this system"))
 
     async def with_both(server: BackgroundServer, theirs: KazooClient) -> None:
         async with connect(f"127.0.0.1:{server.port}{root}", SESSION, name=NAME, patience=SESSION) as zk:

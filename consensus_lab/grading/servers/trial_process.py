@@ -23,7 +23,8 @@ from consensus_lab.grading.findings import NotJudged
 from consensus_lab.grading.process_limits import no_limits
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, OWN_GROUP
+from consensus_lab.net.platforms.processes import follow_input, start_apart, wait_for
+from consensus_lab.zookeeper.serve.faults.child import END_WITHIN
 
 SIZE = 3  # servers
 AT_MOST = 500.0
@@ -59,10 +60,8 @@ def outcome_of(program: str, arguments: Sequence[str]) -> Outcome:
 def _run(command: Sequence[str]) -> tuple[int | None, str]:
     """The exit code and the last line of output. Leaving the block closes the program's input, which ends it."""
     with TemporaryFile() as output:
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=output, **OWN_GROUP) as running:
-            try:
-                running.wait(AT_MOST)
-            except subprocess.TimeoutExpired:
+        with start_apart(command, stdin=subprocess.PIPE, stdout=output, stderr=output) as running:
+            if not wait_for(running, AT_MOST):
                 with suppress(subprocess.TimeoutExpired):
                     running.communicate(timeout=END_WITHIN)  # closes the input: only it can end Apache's servers
                 running.kill()  # a call that never returns would keep it from reading its input
@@ -92,11 +91,7 @@ def judge_and_end(judge: Callable[[], Outcome], kill: Callable[[], None], folder
             shutil.rmtree(folder, ignore_errors=True)
             os._exit(code)
 
-    def end_with_input() -> None:
-        os.read(0, 1)
-        end(1)
-
-    threading.Thread(target=end_with_input, daemon=True).start()
+    follow_input(on_end=lambda: end(1))
     code = 1
     try:
         print(json.dumps(judge()), flush=True)

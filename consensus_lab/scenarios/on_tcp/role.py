@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import queue
-import signal
 import subprocess
 import threading
 from collections.abc import Sequence
 from pathlib import Path
 
 from consensus_lab.kernel import Address
+from consensus_lab.net.platforms.processes import start_apart
 
 LEAVE_WITHIN = 10.0  # seconds that a node may take to stop before it is killed
 
@@ -24,8 +24,8 @@ class Role:
         self.address = address
         self._log = log
         with log.open("wb") as complaints:
-            self.process = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=complaints, start_new_session=True
+            self.process = start_apart(
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=complaints, own_session=True
             )
         self._follower = threading.Thread(target=self._follow, args=(heard,), name=f"follows {address}", daemon=True)
         self._follower.start()
@@ -47,7 +47,8 @@ class Role:
         return lines[-1] if lines else "no error message"
 
     def ask_to_stop(self) -> None:
-        self.process.send_signal(signal.SIGTERM)  # does nothing if the process has ended
+        assert self.process.stdin is not None
+        self.process.stdin.close()
 
     def kill(self) -> None:
         """kill -9."""

@@ -7,10 +7,7 @@ stops on SIGTERM, on SIGINT, and when its standard input closes, so it never out
 from __future__ import annotations
 
 import argparse
-import asyncio
 import io
-import os
-import signal
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout, suppress
@@ -24,10 +21,11 @@ from consensus_lab.net.events import Event, Noted, Report, to_line
 from consensus_lab.net.host import Disk, Host
 from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
+from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals, plain_loop, run_on
+from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.scenarios.catalogue import make_cast, words_of
 
-STDIN = 0
 OpenJournal = Callable[[Path, Codec], Disk]
 
 
@@ -42,7 +40,7 @@ def main(arguments: Sequence[str] | None = None, *, open_journal: OpenJournal = 
         return 2
     tune_interpreter()
     try:
-        asyncio.run(play(cast, options.me, network, options.data, open_journal))
+        run_on(plain_loop, play(cast, options.me, network, options.data, open_journal))
     except NetError as error:
         print(error, file=sys.stderr)
         return 1
@@ -91,24 +89,16 @@ async def play(cast: Cast, me: str, network: TcpNetwork, data: Path, open_journa
     output = sys.stdout.buffer
 
     def report(event: Event) -> None:
-        with suppress(BrokenPipeError):  # the cluster has ended; standard input will close, too
+        with suppress(OSError):  # the cluster has ended; standard input will close, too
             output.write(to_line(event, network.codec))
             output.flush()
 
     journal = open_journal(data / f"{me}.journal", network.codec)
     bus = TcpBus(me, network, report=report)
     host = Host(me, cast.fresh(me), bus, journal, report)
-    loop = asyncio.get_running_loop()
-    for wish in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(wish, host.stop)
-
-    def listen() -> None:
-        if not os.read(STDIN, 4096):  # the process that started this node has ended
-            loop.remove_reader(STDIN)
-            host.stop()
-
-    with suppress(PermissionError):  # a file or /dev/null, when a person starts it by hand
-        loop.add_reader(STDIN, listen)
+    on_stop_signals(host.stop)
+    if has_live_input():  # a person may start it by hand, in the background
+        follow_input(on_end=from_any_thread(host.stop))
     with redirect_stdout(Printed(me, report)):
         await host.run()
 

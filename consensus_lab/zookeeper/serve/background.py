@@ -13,10 +13,10 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
+from consensus_lab.net.platforms.event_loop import fastest_loop, run_on
 from consensus_lab.zookeeper.serve.configuration.config import Config, read_config
 from consensus_lab.zookeeper.serve.ensemble.member import Member
 from consensus_lab.zookeeper.serve.errors import ServeError
-from consensus_lab.zookeeper.serve.foreground import loop_factory
 from consensus_lab.zookeeper.serve.layout import Layout, write_zoo_cfg
 from consensus_lab.zookeeper.serve.standalone import Standalone
 
@@ -46,8 +46,7 @@ class BackgroundServer:
             raise TimeoutError("the server did not start")
 
     def _run(self) -> None:
-        with asyncio.Runner(loop_factory=loop_factory()) as runner:
-            runner.run(self._serve())
+        run_on(fastest_loop, self._serve())
 
     async def _serve(self) -> None:
         self._loop = asyncio.get_running_loop()

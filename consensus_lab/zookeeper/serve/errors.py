@@ -12,9 +12,8 @@ ServeError
 
 from __future__ import annotations
 
-import os
-
 from consensus_lab.kernel.extras import install_command
+from consensus_lab.net.platforms.event_loop import error_text
 
 
 class ServeError(Exception):
@@ -37,7 +36,7 @@ class ListenError(ServeError):
     """Listening on a port failed. `key` is the port's name in zoo.cfg, also if the default was used."""
 
     def __init__(self, key: str, address: str | None, port: int, error: OSError) -> None:
-        reason = os.strerror(error.errno) if error.errno and error.errno > 0 else error.strerror or error
+        reason = error_text(error.errno) if error.errno and error.errno > 0 else error.strerror or error
         super().__init__(f"{key}: cannot listen on port {port} of {address or 'every address'}: {reason}")
 
 

@@ -6,8 +6,6 @@ import asyncio
 import gc
 import logging
 import os
-import resource
-import signal
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -15,6 +13,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from consensus_lab.net.interpreter import tune_interpreter
+from consensus_lab.net.platforms.event_loop import fastest_loop, on_stop_signals, run_on
+from consensus_lab.net.platforms.processes import allow_many_files
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.serve.storage.recovery import without_collector
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
 STANDARD_ERROR = 2  # the highest of the standard file descriptors
-MOST_FILES = 1 << 20  # open at a time; with a far higher limit, a child that closes them one by one would take minutes
 
 Started = Callable[[Standalone], None]
 """Is called when a server has started, before the event loop turns again."""
@@ -72,9 +71,7 @@ async def _serve(
 
 def on_signals(ended: asyncio.Event) -> None:
     """Let SIGTERM and Ctrl-C shut the server down cleanly."""
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, ended.set)
+    on_stop_signals(ended.set)
 
 
 def run(
@@ -93,8 +90,7 @@ def run_server(make: Callable[[], Standalone], started: Started = lambda server:
     tune_interpreter()
     allow_many_files()
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    with asyncio.Runner(loop_factory=loop_factory()) as runner:
-        runner.run(_serve(make, on_signals, started))
+    run_on(fastest_loop, _serve(make, on_signals, started))
 
 
 def fill_standard_files() -> None:
@@ -105,23 +101,3 @@ def fill_standard_files() -> None:
     while (opened := os.open(os.devnull, os.O_RDWR)) <= STANDARD_ERROR:
         pass
     os.close(opened)
-
-
-def allow_many_files() -> None:
-    """Raise the limit of open files as far as allowed, as a JVM does.
-
-    Each client needs an open file, and a process starts with a limit of 1,024.
-    """
-    few, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = MOST_FILES if most == resource.RLIM_INFINITY else min(most, MOST_FILES)
-    if 0 <= few < wanted:  # a negative number means no limit
-        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, most))
-
-
-def loop_factory() -> Callable[[], asyncio.AbstractEventLoop]:
-    """Return uvloop's event loop if it is installed, else asyncio's."""
-    try:
-        import uvloop
-    except ImportError:
-        return asyncio.new_event_loop
-    return uvloop.new_event_loop

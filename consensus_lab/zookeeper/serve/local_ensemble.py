@@ -7,11 +7,7 @@ commands; those that concern the network, the clients or the clock are executed 
 from __future__ import annotations
 
 import asyncio
-import os
-import selectors
-import signal
 import socket
-import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -19,6 +15,9 @@ from pathlib import Path
 from typing import ClassVar, Protocol
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.net.platforms import WINDOWS
+from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
+from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.child import Down
 from consensus_lab.zookeeper.serve.faults.control import Control
@@ -95,8 +94,6 @@ class LocalEnsemble:
 
     def prepare(self) -> None:
         """Write the configuration of every server. Raises BadInput for a port that is in use."""
-        import fcntl  # noqa: F401 - every server needs it: on Windows fail as `zk serve` does, before one is started
-
         count = self.size + self.observers
         if self.port is not None:
             for port in range(self.port, self.port + count):
@@ -324,7 +321,7 @@ def needless(word: str, server: ServerProcess) -> str:
 def refuse_taken(port: int) -> None:
     """Raise BadInput if the port is in use."""
     with socket.socket() as asked:
-        if sys.platform != "win32":  # there this option lets a socket take a port that is in use
+        if not WINDOWS:  # there this option lets a socket take a port that is in use
             asked.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             asked.bind((HOST, port))
@@ -334,18 +331,11 @@ def refuse_taken(port: int) -> None:
 
 
 async def typed_lines() -> asyncio.StreamReader | None:
-    """Return the lines that the user types, or None if there is no input.
-
-    A file or /dev/null, which a command in the background has as its input, cannot be waited for.
-    """
-    reader = asyncio.StreamReader()
-    try:
-        with selectors.DefaultSelector() as selector:
-            selector.register(0, selectors.EVENT_READ)
-        protocol = asyncio.StreamReaderProtocol(reader)
-        await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, os.fdopen(os.dup(0), "rb"))
-    except (OSError, ValueError):
+    """Return the lines that the user types, or None if there is no input, as for a command in the background."""
+    if not has_live_input():
         return None
+    reader = asyncio.StreamReader()
+    follow_input(on_line=from_any_thread(reader.feed_data), on_end=from_any_thread(reader.feed_eof))
     return reader
 
 
@@ -361,8 +351,6 @@ async def play(ensemble: LocalEnsemble, lines: Lines | None = None) -> None:
         if not running.cancelling():  # a second signal must not interrupt the shutdown, and leave servers behind
             running.cancel()
 
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # `nohup` ignores it
-            asyncio.get_running_loop().add_signal_handler(number, end)
+    on_stop_signals(end, or_hangup=True)
     with suppress(asyncio.CancelledError):
         await ensemble.run(lines or await typed_lines())

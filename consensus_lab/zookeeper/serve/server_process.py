@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 
@@ -33,8 +34,8 @@ class ServerProcess(Child):
     def record(self, *facts: object) -> None:
         """Add what the server cannot write itself to its recording, if it has one."""
         if self.recording.exists():
-            with self.recording.open("a") as recording:
-                recording.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n")
+            with open_to_append(self.recording) as file:
+                file.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n".encode())
 
     def kill(self) -> None:
         ran = self.runs

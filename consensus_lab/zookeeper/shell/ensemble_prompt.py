@@ -12,6 +12,7 @@ from pathlib import Path
 
 from prompt_toolkit.completion import WordCompleter
 
+from consensus_lab.net.platforms.processes import is_in_foreground
 from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.prompt import Prompt
 
@@ -40,7 +41,7 @@ def can_prompt() -> bool:
     """Whether a person types and reads here. A job in the background would be stopped if it set up the terminal."""
     with suppress(OSError, ValueError, AttributeError):
         is_terminal = sys.stdin.isatty() and sys.stdout.isatty() and os.environ.get("TERM") != "dumb"
-        return is_terminal and os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
+        return is_terminal and is_in_foreground()
     return False
 
 

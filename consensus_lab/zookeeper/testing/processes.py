@@ -17,7 +17,8 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, OWN_GROUP, Child
+from consensus_lab.net.platforms.processes import hire_janitor
+from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, Child
 from consensus_lab.zookeeper.serve.layout import Layout, create_home, line_of
 from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS
 from consensus_lab.zookeeper.testing.settings import settings_of
@@ -62,10 +63,7 @@ class Processes:
         return [sys.executable, "-P", "-c", PROGRAM, str(HERE.parents[2]), kind, str(self.layout.home_of(sid))]
 
     def hire_janitor(self) -> None:
-        nowhere = subprocess.DEVNULL  # whoever reads this process's output must not have to wait for the janitor
-        command = [sys.executable, "-I", "-S", str(HERE / "janitor.py"), str(self.folder)]
-        apart = OWN_GROUP if sys.platform == "win32" else {"start_new_session": True}  # it must outlive all others
-        self._janitor = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=nowhere, stderr=nowhere, **apart)
+        self._janitor = hire_janitor(self.folder)
 
     def start_afresh(self) -> None:
         """End the servers if they run, and start them without data. Does not wait for them."""
@@ -149,16 +147,11 @@ def launched(size: int | None, given: Mapping[str, object] | None, more: Mapping
 
 
 def check_size(size: object) -> int:
-    """Return the number of servers, if such an ensemble can run here."""
+    """Return the number of servers, if such an ensemble can be started."""
     if not isinstance(size, int) or not 2 <= size <= LARGEST:
         raise ValueError(
             f"an ensemble has from 2 to {LARGEST} servers, and not {size!r}; for a single server, use server() or the "
             "fixture zookeeper"
-        )
-    if sys.platform == "win32":
-        raise RuntimeError(
-            "an ensemble needs Linux or macOS. On Windows use a single server (server() or the fixture zookeeper), or "
-            "install WSL ('wsl --install') and run the tests there"
         )
     return size
 

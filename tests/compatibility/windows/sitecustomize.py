@@ -1,15 +1,19 @@
 """Python starts with this file when its folder is in PYTHONPATH. It takes from consensus_lab what Windows lacks.
 
-Other packages keep everything: they have code of their own for Windows. Paths and the console are not imitated.
+Other packages keep everything: they have code of their own for Windows. Paths and the console are not imitated, and
+the calls of kernel32 are replaced by those of Linux that do the same. `make test-windows` runs the real ones.
 """
 
 import builtins
 import errno
 import faulthandler
+import fcntl
 import os
 import signal
 import socket
+import subprocess
 import sys
+from contextlib import suppress
 from types import ModuleType
 from typing import Any
 
@@ -55,6 +59,7 @@ class Sys(ModuleType):
 
 
 LIMITED = {module.__name__: without_unix(module) for module in NAMES} | {"sys": Sys("sys")}
+LIMITED["signal"].SIGBREAK = signal.SIGQUIT
 import_anything = builtins.__import__
 
 
@@ -76,5 +81,21 @@ def refuse_file_names(event: str, arguments: tuple[Any, ...]) -> None:
         )
 
 
+def end_job(process: subprocess.Popen) -> None:
+    with suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+
+
+kernel32 = ModuleType("consensus_lab.net.platforms.windows")
+vars(kernel32).update(
+    flush_folder=os.stat,
+    open_to_append=lambda path: os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644),
+    move=os.replace,
+    resize=os.ftruncate,
+    lock=lambda descriptor: fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB),
+    start_apart=lambda command, own_console, **options: subprocess.Popen(command, process_group=0, **options),
+    make_job=lambda process: lambda: end_job(process),
+)
+sys.modules[kernel32.__name__] = kernel32
 builtins.__import__ = import_as_on_windows
 sys.addaudithook(refuse_file_names)

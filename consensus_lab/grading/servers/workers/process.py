@@ -12,7 +12,6 @@ import asyncio
 import json
 import os
 import sys
-import threading
 import traceback
 from collections.abc import Iterable, Sequence
 from itertools import count
@@ -23,6 +22,7 @@ from consensus_lab.grading.promises.recipes.workers.host import COUNT, MASTER, R
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.catalogue import choose as choose_language
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.net.platforms.processes import follow_input
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.connect import NoServer, connect
@@ -106,11 +106,6 @@ def _raised(role: str, error: Exception) -> str:
     return tr("{rule} raised {error}", rule=f"Program.{role}", error=what)
 
 
-def _end_with_input() -> None:
-    os.read(0, 1)
-    os._exit(1)
-
-
 def main(arguments: Sequence[str]) -> int:
     choose_language()
     if len(arguments) not in (3, 5) or arguments[1] not in (MASTER, WORKER):
@@ -119,7 +114,7 @@ def main(arguments: Sequence[str]) -> int:
     file, role, servers, *graded = arguments
     host = Host(graded[0], Path(graded[1])) if graded else Host(f"{role}{os.getpid()}", None)
     if graded:
-        threading.Thread(target=_end_with_input, daemon=True).start()
+        follow_input(on_end=lambda: os._exit(1))
     try:
         host.note(ENDED, asyncio.run(host.run(load_class(f"{file}:Program"), role, servers)))
     except (BadInput, NoServer) as error:

@@ -20,6 +20,7 @@ from consensus_lab.grading.promises.recipes.workers.promises import not_chosen, 
 from consensus_lab.grading.servers.aimed_faults import Failed
 from consensus_lab.grading.servers.workers import process
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.platforms.processes import start_apart
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, SessionExpiredError, ZooKeeper
 
 PATIENCE = 300
@@ -36,7 +37,7 @@ class Member:
         self._diary.touch()
         command = [sys.executable, "-m", process.__name__, file, role, servers, name, str(folder)]
         unheard = subprocess.DEVNULL
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=unheard, stderr=unheard)
+        self.process = start_apart(command, stdin=subprocess.PIPE, stdout=unheard, stderr=unheard)
 
     def kill(self) -> None:
         self.is_killed = True

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
 import ssl
 from collections.abc import Iterable
 
+from consensus_lab.net.platforms.event_loop import error_text
 from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver
 from consensus_lab.zookeeper.serve.security.handshakes import reason_of
 
@@ -87,5 +87,5 @@ def reason_for(error: Exception) -> str:
     if isinstance(error, socket.gaierror):
         return error.strerror or str(error)
     if isinstance(error, OSError) and error.errno:
-        return os.strerror(error.errno)
+        return error_text(error.errno)
     return str(error) or "it has closed the connection; see its log"

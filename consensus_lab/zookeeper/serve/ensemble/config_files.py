@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.net.disk import fsync
+from consensus_lab.net.platforms.disk import fsync, rename
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import (
     BLANKS,
@@ -141,5 +141,5 @@ def write_whole(path: Path, text: str) -> None:
         file.write(text.encode("latin-1", "replace"))
         file.flush()
         fsync(file.fileno())
-    temporary.rename(path)
+    rename(temporary, path)
     sync_folder(path.parent)

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.net.disk import fsync
+from consensus_lab.net.platforms.disk import delete
 from consensus_lab.protocols.zab.messages import (
     AcceptedEpoch,
     CurrentEpoch,
@@ -42,7 +42,7 @@ from consensus_lab.zookeeper.core.txn_log_format import Entry, LogError
 from consensus_lab.zookeeper.core.txns import HEADER
 from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
-from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
+from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles, write_whole
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import DamagedError, DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
@@ -136,7 +136,7 @@ class QuorumFiles:
             truncate(self._folder, zxid)
         for file in self._folder.snapshots():
             if file.zxid > zxid:
-                file.path.unlink()
+                delete(file.path)
                 sync_folder(self._folder.snapshot_dir)
 
 
@@ -145,13 +145,7 @@ class QuorumFiles:
 
 def write_number(path: Path, number: int) -> None:
     """Replace the number in a file atomically: after a crash the file has either the old or the new number."""
-    temporary = path.with_name(f"{path.name}.tmp")
-    with temporary.open("w") as file:
-        file.write(str(number))
-        file.flush()
-        fsync(file.fileno())
-    temporary.rename(path)
-    sync_folder(path.parent)
+    write_whole(path, str(number))
 
 
 def read_epochs(folder: DataDir, last: int) -> tuple[int, int]:

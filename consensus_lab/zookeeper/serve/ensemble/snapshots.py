@@ -2,7 +2,8 @@
 
 Neither side blocks its server for long. A forked child writes a large tree into a file, which is sent in pieces
 meanwhile: a learner leaves a leader that is silent for initLimit, and on a busy machine the child may need longer.
-The learner also reads it in pieces, and writes them into the file that becomes its snapshot.
+The learner also reads it in pieces, and writes them into the file that becomes its snapshot. Windows cannot fork, so
+there the leader stops to copy a tree of any size into bytes.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from pathlib import Path
 from typing import IO
 from weakref import finalize
 
+from consensus_lab.net.platforms import CAN_FORK
+from consensus_lab.net.platforms.disk import delete
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.snapshot import END_OF_NODES, HEADER, LONG, chunks
@@ -52,7 +55,7 @@ def body_of(database: Database) -> Iterator[bytes]:
 def forget(file: IO[bytes], path: Path) -> None:
     """Close and delete a file, unless it has another name now."""
     file.close()
-    path.unlink(missing_ok=True)
+    delete(path)
 
 
 @dataclass
@@ -114,10 +117,10 @@ class Sent:
 
     def __init__(self, database: Database, folder: DataDir) -> None:
         self.transfer = Transfer()
-        self._small = b""
+        self._copy = b""
         self._path: Path | None = None
-        if len(database.tree.nodes) <= SMALL and database.tree.data_size <= SMALL_BYTES:
-            self._small = b"".join(body_of(database))
+        if not CAN_FORK or (len(database.tree.nodes) <= SMALL and database.tree.data_size <= SMALL_BYTES):
+            self._copy = b"".join(body_of(database))
             return
         self._path = path = temporary(folder)
         self._failure: OSError | None = None
@@ -126,27 +129,33 @@ class Sent:
             self._child = fork()
         except OSError as error:  # no memory, or no disk: only this learner suffers, when it is sent the tree
             self._failure = error
-            path.unlink(missing_ok=True)
+            delete(path)
             return
         if self._child == 0:
             live(lambda: write_body(path, database))
         self._unsent = finalize(self, give_up, self._child, path)  # the learner may be gone already
 
-    async def pieces(self) -> AsyncGenerator[bytes]:
-        """Yield the tree in pieces, while it is written. Raises OSError if the child has failed.
+    def pieces(self) -> AsyncGenerator[bytes]:
+        """Yield the tree in pieces. Raises OSError if the child has failed."""
+        return self._from_memory() if self._path is None else self._from_file(self._path)
+
+    async def _from_memory(self) -> AsyncGenerator[bytes]:
+        for start in range(0, len(self._copy), SMALL_BYTES):
+            self.transfer.size = end = min(start + SMALL_BYTES, len(self._copy))
+            self.transfer.is_whole = end == len(self._copy)
+            yield self._copy[start:end]
+
+    async def _from_file(self, path: Path) -> AsyncGenerator[bytes]:
+        """Yield the file while it is written.
 
         No thread waits for the child: several learners may need a tree at once, and their files are read in the same
         few threads.
         """
-        if self._path is None:
-            self.transfer.size, self.transfer.is_whole = len(self._small), True
-            yield self._small
-            return
         if self._failure is not None:
             raise self._failure
         loop, ended, status = asyncio.get_running_loop(), 0, 0
         try:
-            with self._path.open("rb") as file:
+            with path.open("rb") as file:
                 while True:
                     if not ended:  # before the file is read: else its last part might be missed
                         ended, status = look_for_end(self._child)
@@ -159,14 +168,14 @@ class Sent:
                     else:
                         await asyncio.sleep(SOON)
             if status:
-                raise OSError(f"the child that wrote {self._path} ended with {os.waitstatus_to_exitcode(status)}")
+                raise OSError(f"the child that wrote {path} ended with {os.waitstatus_to_exitcode(status)}")
             self.transfer.is_whole = True
         finally:
             self._unsent.detach()
             if ended:
-                self._path.unlink(missing_ok=True)
+                delete(path)
             else:  # the learner is gone
-                loop.run_in_executor(None, give_up, self._child, self._path)
+                loop.run_in_executor(None, give_up, self._child, path)
 
 
 def look_for_end(child: int) -> tuple[int, int]:
@@ -178,7 +187,7 @@ def give_up(child: int, path: Path) -> None:
     """End a child whose tree nobody needs, and delete its file."""
     os.kill(child, signal.SIGKILL)
     os.waitpid(child, 0)
-    path.unlink(missing_ok=True)
+    delete(path)
 
 
 def write_body(path: Path, database: Database) -> None:

@@ -8,7 +8,6 @@ because Windows cannot wait for a pipe with a time limit.
 from __future__ import annotations
 
 import subprocess
-import sys
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
@@ -18,14 +17,12 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import IO, Any
 
+from consensus_lab.net.platforms.disk import open_to_append
+from consensus_lab.net.platforms.processes import start_apart
 from consensus_lab.zookeeper.serve.faults.reports import Switches
 
 PATIENCE = 60.0  # seconds for an answer; a server answers only when it has started
 END_WITHIN = 10.0  # seconds that a server has for a clean shutdown
-OWN_GROUP: dict[str, Any] = {"process_group": 0}
-"""For `Popen`: neither Ctrl-C in a terminal nor the end of its parent's group shall reach the process."""
-if sys.platform == "win32":
-    OWN_GROUP = {"creationflags": getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)}  # a simulated Windows lacks it
 
 
 class Down(RuntimeError):
@@ -59,9 +56,9 @@ class Child:
             self.resume()
             return
         self.kill()
-        with self._writing, self.log.open("ab") as log:  # no other thread's order may come before the switches
+        with self._writing, open_to_append(self.log) as log:  # no other thread's order may come before the switches
             output, self._answers = subprocess.PIPE if self.takes_orders else log, SimpleQueue()
-            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=output, stderr=log, **OWN_GROUP)
+            self.process = start_apart(self.command, stdin=subprocess.PIPE, stdout=output, stderr=log)
             self.killed = False
             if self.takes_orders:
                 threading.Thread(target=_read, args=(self.process.stdout, self._answers), daemon=True).start()

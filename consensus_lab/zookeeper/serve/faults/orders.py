@@ -15,12 +15,13 @@ import json
 import os
 import shutil
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
+from consensus_lab.net.platforms.processes import input_lines
 from consensus_lab.zookeeper.serve.client_port import ClientPort
 from consensus_lab.zookeeper.serve.faults import sessions
 from consensus_lab.zookeeper.serve.faults.clients import ClientFaults, FaultyClient
@@ -30,7 +31,7 @@ from consensus_lab.zookeeper.serve.service import WallClock
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
-STDIN, STDOUT, STDERR = 0, 1, 2
+STDOUT, STDERR = 1, 2
 
 
 class Links(Protocol):
@@ -57,7 +58,7 @@ class Orders:
         self._clients = ClientFaults()
         self._links: Links | None = None
         self._arrived: SimpleQueue[bytes] = SimpleQueue()
-        self._lines = lines_of(STDIN)
+        self._lines = (line for line in input_lines() if line.endswith(b"\n"))  # a killed parent may leave half a line
         self._reader: threading.Thread | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
         ClientPort.make_client = partial(FaultyClient, self._clients)
@@ -89,7 +90,7 @@ class Orders:
             self._reader.start()
 
     def remove_leftovers(self) -> None:
-        """Remove the parent's temporary folder if the parent can no longer do that. Call it after the server's end."""
+        """Remove a killed parent's temporary folder: a starting server may have made it again after the janitor."""
         if self.parent_is_gone and self.switches.leftovers:
             shutil.rmtree(self.switches.leftovers, ignore_errors=True)
 
@@ -209,11 +210,3 @@ class Orders:
     def _lose_patience(self) -> None:
         if self._links is not None:
             self._links.lose_patience()
-
-
-def lines_of(file: int) -> Iterator[bytes]:
-    """Yield the lines of a pipe. Python cannot end while a thread waits in `sys.stdin`, so this does not use it."""
-    begun = b""
-    while data := os.read(file, 1 << 16):
-        *lines, begun = (begun + data).split(b"\n")
-        yield from lines

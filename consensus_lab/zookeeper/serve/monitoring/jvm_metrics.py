@@ -7,9 +7,8 @@ process, and threads are its Python threads.
 from __future__ import annotations
 
 import gc
-import os
+import mmap
 import platform
-import resource
 import sys
 import threading
 import time
@@ -18,8 +17,8 @@ from collections.abc import Iterable
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-PAGE = os.sysconf("SC_PAGE_SIZE")
-KIB = 1024
+from consensus_lab.zookeeper.serve.monitoring.environment import pages, peak
+
 AREAS = ("heap", "nonheap")
 
 
@@ -37,7 +36,7 @@ class JvmMetrics(Collector):
     def collect(self) -> Iterable[Metric]:
         """Read all metrics now."""
         used = resident_bytes()
-        most = os.sysconf("SC_PHYS_PAGES") * PAGE
+        most = pages("SC_PHYS_PAGES")
         memory = {"used": (used, 0), "committed": (used, 0), "max": (most, -1), "init": (0, 0)}
         for what, amounts in memory.items():
             yield samples(f"jvm_memory_bytes_{what}", ("area", zip(AREAS, amounts, strict=True)))
@@ -77,9 +76,9 @@ def resident_bytes() -> int:
     """The memory that this process uses now, or its peak if the system does not report the current value."""
     try:
         with open("/proc/self/statm", encoding="ascii") as file:
-            return int(file.read().split()[1]) * PAGE
+            return int(file.read().split()[1]) * mmap.PAGESIZE
     except OSError:
-        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * KIB
+        return peak()
 
 
 def single(name: str, value: float) -> Metric:

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.kernel import Address
+from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.on_log.server import LogServer
@@ -40,8 +41,8 @@ def address_of(sid: int) -> Address:
 
 def append(path: Path, *facts: Any) -> None:
     """Add a line to a recording."""
-    with path.open("a", encoding="ascii") as file:
-        file.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n")
+    with open_to_append(path) as file:
+        file.write(f"{json.dumps([time.time_ns() // 1000, *facts], separators=(',', ':'))}\n".encode())
 
 
 class Reader:

@@ -8,10 +8,11 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory, gettempdir
+from tempfile import gettempdir, mkdtemp
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.platforms.processes import hire_janitor
 from consensus_lab.sim import WorldStep
 from consensus_lab.zookeeper.serve.recordings.merging import Merging
 from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Entry, read_line, read_recordings
@@ -84,10 +85,11 @@ def lost() -> str:
 @contextmanager
 def ensemble_folder(data: Path | None) -> Iterator[Path]:
     """The folder for the servers of an ensemble: `data`, or a temporary one. Meanwhile `newest_ensemble` finds it."""
-    with TemporaryDirectory(prefix=PREFIX) as temporary:
+    temporary = Path(mkdtemp(prefix=PREFIX))
+    with hire_janitor(temporary):  # leaving the block closes its input, and waits for it
         if data is not None:
-            (Path(temporary) / ELSEWHERE).write_bytes(os.fsencode(data.absolute()))
-        yield (data or Path(temporary)).absolute()
+            (temporary / ELSEWHERE).write_bytes(os.fsencode(data.absolute()))
+        yield (data or temporary).absolute()
 
 
 def _servers_folder(temporary: Path) -> Path:

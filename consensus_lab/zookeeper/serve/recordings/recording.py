@@ -24,6 +24,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address
 from consensus_lab.net.events import Event, Ran, Stopped
+from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.protocols.zab.messages import (
     INFORM,
     PACKETS,
@@ -57,7 +58,7 @@ class Recorder:
     """Writes the recording of one server. It is called with each event of the server's host."""
 
     def __init__(self, path: Path, me: Address, process: QuorumPeer, voters: Sequence[str], others: Sequence[str]):
-        self._file = path.open("a", buffering=1)  # line-buffered, because the server may be killed
+        self._file = open_to_append(path)  # without a buffer, because the server may be killed
         self._process = process
         self._state = State.LOOKING
         self._count = 0
@@ -77,7 +78,7 @@ class Recorder:
 
     def _write(self, fact: Fact) -> None:
         self._count += 1
-        self._file.write(f"{json.dumps([time.time_ns() // 1000, *fact], separators=(',', ':'))}\n")
+        self._file.write(f"{json.dumps([time.time_ns() // 1000, *fact], separators=(',', ':'))}\n".encode())
 
 
 def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:

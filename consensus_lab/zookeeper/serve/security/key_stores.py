@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from tempfile import NamedTemporaryFile
+from tempfile import TemporaryDirectory
 
 from consensus_lab.zookeeper.serve.configuration.properties import text_of
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
@@ -40,10 +40,8 @@ class Store:
         key, chain, _ = self._contents()
         if key is None or not chain:
             raise StoreError(f"{self.place}: the store has no private key with its certificate")
-        with NamedTemporaryFile(suffix=".pem") as file:  # readable only by its owner; ssl needs keys in files
-            file.write(key + pem(chain))
-            file.flush()
-            self._use(lambda: context.load_cert_chain(file.name))
+        with as_file(key + pem(chain)) as file:
+            self._use(lambda: context.load_cert_chain(file))
 
     def add_trust_to(self, context: ssl.SSLContext) -> None:
         """Accept clients whose certificates are signed by certificates in this store. Raises StoreError."""
@@ -72,10 +70,8 @@ class Store:
         if not data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
             yield self.path
             return
-        with NamedTemporaryFile(suffix=".pem") as file:
-            file.write(text_of(data).encode())
-            file.flush()
-            yield Path(file.name)
+        with as_file(text_of(data).encode()) as file:
+            yield file
 
     def _contents(self) -> tuple[bytes | None, list[bytes], list[bytes]]:
         """Return the key in PEM, its chain, and the trusted certificates in DER."""
@@ -112,6 +108,15 @@ class Store:
         parts["certificate"] = b"BEGIN CERTIFICATE"
         missing = [name for name, mark in parts.items() if mark not in data.replace(b"\0", b"")]
         return f"it has no {missing[0]}" if missing else "the password is wrong, or the file is damaged"
+
+
+@contextmanager
+def as_file(data: bytes) -> Iterator[Path]:
+    """ssl needs keys in files. The folder is private, and the file is closed, or Windows would not share it."""
+    with TemporaryDirectory() as folder:
+        path = Path(folder, "store.pem")
+        path.write_bytes(data)
+        yield path
 
 
 def pem(certificates: list[bytes]) -> bytes:

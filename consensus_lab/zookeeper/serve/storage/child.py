@@ -47,6 +47,15 @@ async def in_child(work: Callable[[], object], waiting: Executor) -> None:
         raise OSError(code, os.strerror(code) if code > 0 else f"the child process was ended by signal {-code}")
 
 
+async def in_thread(work: Callable[[], object], thread: Executor) -> None:
+    """The same where there is no fork, for work that has its own copy of the data. Cancelling waits for its end."""
+    ended = asyncio.get_running_loop().run_in_executor(thread, work)
+    try:
+        await asyncio.shield(ended)
+    finally:
+        await asyncio.wait([ended])
+
+
 def fork() -> int:
     """Call os.fork without Python's warning about threads: the child here does not wait for any of them."""
     with warnings.catch_warnings():

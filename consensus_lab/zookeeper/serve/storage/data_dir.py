@@ -16,7 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from consensus_lab.net.disk import fsync
+from consensus_lab.net.platforms.disk import delete, lock_file, open_file, sync_path
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.serve.errors import DataDirError, DiskError
 
@@ -53,7 +53,7 @@ class DataDir:
         """Delete unfinished snapshots. No other process may be writing one."""
         for leftover in self.snapshot_dir.iterdir():
             if UNFINISHED.fullmatch(leftover.name):
-                leftover.unlink(missing_ok=True)
+                delete(leftover)
 
     @property
     def mark_of_the_new(self) -> Path:
@@ -111,17 +111,15 @@ class DataDir:
 def lock(folder: Path, warn: Callable[[str], None]) -> int | None:
     """Lock a folder. Return the open descriptor that holds the lock, or None if the file system has no locks.
 
-    NFS locks only files that are open for writing (flock(2)), so if the folder itself cannot be locked, a file in it
-    is. Raises DataDirError if another server holds the lock.
+    NFS locks only files that are open for writing (flock(2)), and Windows cannot open a folder at all. So if the folder
+    itself cannot be locked, a file in it is. Raises DataDirError if another server holds the lock.
     """
-    import fcntl  # only here: the single server for tests locks nothing, and runs on Windows, too
-
     problem: OSError | None = None
-    for path, flags in ((folder, os.O_RDONLY | os.O_DIRECTORY), (folder / LOCK, os.O_RDWR | os.O_CREAT)):
+    for path, flags in ((folder, os.O_RDONLY), (folder / LOCK, os.O_RDWR | os.O_CREAT)):
         descriptor = None
         try:
-            descriptor = os.open(path, flags, 0o644)
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            descriptor = open_file(path, flags)
+            lock_file(descriptor)
             return descriptor
         except OSError as error:
             if descriptor is not None:
@@ -176,11 +174,7 @@ def sync_folder(folder: Path) -> None:
 def sync_file(path: Path) -> None:
     """Make all that was written to a file durable, also by other processes. Raises DiskError."""
     try:
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        sync_path(path)
     except OSError as error:
         raise DiskError(f"{path}: {error.strerror}") from error
 

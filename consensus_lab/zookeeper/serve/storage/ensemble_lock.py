@@ -1,7 +1,7 @@
 """Keeps a second `zk ensemble` out of a folder that is in use, before it rewrites the files of the first.
 
 The servers' own locks are not enough: a server that was killed holds none, and will be started again. So the command
-locks the whole folder. The kernel frees that lock when the command ends, also by kill -9, and no file remains of it.
+locks the whole folder. The kernel frees that lock when the command ends, also by kill -9.
 """
 
 from __future__ import annotations
@@ -24,8 +24,6 @@ ADVICE = "end it first, or choose another folder with --data"
 @contextmanager
 def locked(folder: Path, say: Callable[[str], None]) -> Iterator[None]:
     """Create and lock the folder of an ensemble, and wait until no server runs in it. Raises DataDirError."""
-    import fcntl  # noqa: F401 - on Windows fail before the folder is made
-
     folder.mkdir(parents=True, exist_ok=True)
     try:
         descriptor = _lock_within(COMMAND_ENDS_WITHIN, folder, lambda sentence: say(f"warning: {sentence}"))

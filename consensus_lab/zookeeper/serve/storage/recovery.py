@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from consensus_lab.net.platforms.disk import delete
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import Replay
@@ -184,7 +185,7 @@ def read_log(log: NamedFile, *, is_last: bool) -> Iterator[Entry]:
     with log.path.open("rb") as file:
         is_blank = not any(file.read(len(HEADER)))
     if is_last and is_blank:
-        log.path.unlink()
+        delete(log.path)
         return
     try:
         yield from entries_of(log.path)

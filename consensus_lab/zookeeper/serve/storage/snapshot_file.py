@@ -5,7 +5,8 @@ taken for a complete one, and never causes older ones to be deleted. (Apache: Fi
 writes in place, and recognizes a complete snapshot by its last bytes.)
 
 A forked child writes it, so it shows the tree at one moment. Apache's snapshots are fuzzy: the tree changes while they
-are written. This module reads both kinds.
+are written. This module reads both kinds. Windows cannot fork, so there the server stops to copy the tree into bytes,
+and a thread compresses and writes them.
 """
 
 from __future__ import annotations
@@ -14,13 +15,15 @@ import asyncio
 import gzip
 import os
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import IO
 
-from consensus_lab.net.disk import datasync, fsync
+from consensus_lab.net.platforms import CAN_FORK
+from consensus_lab.net.platforms.disk import datasync, fsync, rename
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.digest import VERSION
@@ -28,7 +31,7 @@ from consensus_lab.zookeeper.core.snapshot import LAST_BYTES, Closing, Digest, S
 from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.serve.errors import DamagedError
 from consensus_lab.zookeeper.serve.storage import snappy
-from consensus_lab.zookeeper.serve.storage.child import in_child
+from consensus_lab.zookeeper.serve.storage.child import in_child, in_thread
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, NamedFile, sync_folder
 
 ATTEMPTS = 100  # the number of snapshots that are tried, as with Apache
@@ -105,10 +108,10 @@ PLAIN = Style()
 """Apache's default format."""
 
 
-def pieces(database: Database, style: Style) -> Iterator[bytes]:
-    """Yield the parts of a snapshot. The database must not change meanwhile."""
+def pieces(database: Database, style: Style, zxid: int | None = None) -> Iterator[bytes]:
+    """Yield the parts of a snapshot as of `zxid`, or of the last one. The database must not change meanwhile."""
     tree = database.tree
-    zxid = tree.last_processed_zxid
+    zxid = tree.last_processed_zxid if zxid is None else zxid
     closing: Closing = Digest(zxid, VERSION, tree.digest) if style.digest else None, zxid if style.last_zxid else None
     nodes = ((path, node.data, node.acl, node) for path, node in tree.in_order())
     return chunks(database.sessions, tree.acls.lists, nodes, lambda: closing)
@@ -118,7 +121,7 @@ def write_snapshot(folder: DataDir, database: Database, style: Style = PLAIN) ->
     """Write a snapshot in this process. Returns its path."""
     target = folder.snapshot_named(database.tree.last_processed_zxid, style.suffix)
     temporary = unfinished(target)
-    write(temporary, database, style)
+    write(temporary, pieces(database, style))
     return finish(temporary, target)
 
 
@@ -129,24 +132,22 @@ async def write_beside(folder: DataDir, database: Database, zxid: int, style: St
     """
     target = folder.snapshot_named(zxid, style.suffix)
     temporary = unfinished(target)
-
-    def work() -> None:
-        database.tree.last_processed_zxid = zxid  # only the child sees this
-        write(temporary, database, style)
-
     try:
-        await in_child(work, thread)
+        if CAN_FORK:
+            await in_child(lambda: write(temporary, pieces(database, style, zxid)), thread)
+        else:
+            await in_thread(partial(write, temporary, list(pieces(database, style, zxid))), thread)
         return await asyncio.get_running_loop().run_in_executor(thread, finish, temporary, target)
     except BaseException:
         temporary.unlink(missing_ok=True)
         raise
 
 
-def write(path: Path, database: Database, style: Style) -> None:
-    """Write a database into a file, and nearly all of it to the disk. The database must not change meanwhile."""
-    with opened(path) as file, path.open("rb") as written:
+def write(path: Path, parts: Iterable[bytes]) -> None:
+    """Write a snapshot into a file, and nearly all of it to the disk."""
+    with opened(path) as file, path.open("r+b") as written:
         waiting = 0
-        for piece in pieces(database, style):
+        for piece in parts:
             file.write(piece)
             waiting += len(piece)
             if waiting > MOST_WAITING:
@@ -172,6 +173,6 @@ def finish(temporary: Path, target: Path) -> Path:
     """Make a written snapshot durable, and then rename it."""
     with temporary.open("r+b") as file:
         fsync(file.fileno())
-    temporary.rename(target)
+    rename(temporary, target)
     sync_folder(target.parent)
     return target

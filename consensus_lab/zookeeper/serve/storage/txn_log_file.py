@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from time import monotonic
 
-from consensus_lab.net.disk import datasync, fsync
+from consensus_lab.net.platforms.disk import datasync, delete, fsync, open_file, resize, write_all
 from consensus_lab.zookeeper.core.txn_log_format import HEADER, Entry, end_of, entry, padded_size, read_entries, zxid_of
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir, sync_folder
@@ -60,7 +60,7 @@ class LogFile:
         An old file with this name is overwritten: its transactions were never acknowledged.
         """
         path = self._folder.log_named(zxid)
-        self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
+        self._file = open_file(path, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
         self._position = self._size = 0
         self._write(HEADER)
         self._size = self._position
@@ -73,13 +73,11 @@ class LogFile:
         """
         size = padded_size(self._position, self._size, self._block)
         if size != self._size:
-            os.ftruncate(self._file, size)
+            resize(self._file, size)
             self._size = size
 
     def _write(self, data: bytes) -> None:
-        written = os.pwrite(self._file, data, self._position)
-        while written < len(data):  # a signal interrupted the write, or the disk is full and the next write raises
-            written += os.pwrite(self._file, data[written:], self._position + written)
+        write_all(self._file, data)
         self._position += len(data)
 
     def _make_durable(self) -> None:
@@ -110,7 +108,7 @@ def truncate(folder: DataDir, zxid: int) -> None:
     """
     first, *later = folder.logs_after(zxid)
     for log in reversed(later):
-        log.path.unlink()
+        delete(log.path)
         sync_folder(folder.log_dir)
     end = end_of(entries_of(first.path), zxid)
     with open(first.path, "r+b") as file:

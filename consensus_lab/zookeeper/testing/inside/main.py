@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
-import asyncio
 import gc
 import logging
 import os
 import re
 import sys
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn, Protocol
 
 from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.net.disk import Syncing
+from consensus_lab.net.platforms.disk import Syncing
+from consensus_lab.net.platforms.event_loop import plain_loop, run_on
+from consensus_lab.net.platforms.processes import allow_many_files
 from consensus_lab.zookeeper.serve.errors import ListenError, ServeError
 from consensus_lab.zookeeper.serve.faults.orders import Orders
 from consensus_lab.zookeeper.serve.standalone import LOG, Standalone
 from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS, FAILED, PORT_TAKEN
-
-OPEN_FILES = 10_000  # each client needs one, and on macOS a process begins with a limit of 256
 
 
 class Hosted(Protocol):
@@ -50,9 +48,7 @@ def main(kind: str, home: str) -> NoReturn:
         make = OneOfSeveral
     gc.freeze()  # the collector was off during the imports, and need never look at what they have made
     gc.enable()
-    # Windows' usual loop closes a listening socket when a client resets its connection while it is being accepted.
-    with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
-        runner.run(serve(make, Path(home), orders))
+    run_on(plain_loop, serve(make, Path(home), orders))
 
 
 async def serve(make: Callable[[Path, Orders], Hosted], home: Path, orders: Orders) -> NoReturn:
@@ -82,14 +78,3 @@ def has_clients(server: Standalone) -> bool:
     """Whether a client has left without closing its session, or has not left."""
     core = server.service.core
     return bool(core.sessions.sessions or core.database.sessions or core.expired_sessions)
-
-
-def allow_many_files() -> None:
-    if sys.platform != "win32":
-        import resource
-
-        few, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-        wanted = OPEN_FILES if most == resource.RLIM_INFINITY else min(most, OPEN_FILES)
-        if 0 <= few < wanted:
-            with suppress(ValueError, OSError):
-                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, most))
