@@ -48,22 +48,28 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
 
     The arguments are lines of zoo.cfg: `server(tickTime=500)`, or `server({"jute.maxbuffer": 4_000_000})`.
     """
-    from consensus_lab.zookeeper.testing.processes import launched
+    from consensus_lab.zookeeper.testing.real_files import real_files
 
-    with launched(None, settings, more) as processes:
-        from consensus_lab.zookeeper.testing.single import Server  # while the server imports its own modules
+    with real_files():
+        from consensus_lab.zookeeper.testing.processes import launched
 
-        return Server(processes)
+        with launched(None, settings, more) as processes:
+            from consensus_lab.zookeeper.testing.single import Server  # while the server imports its own modules
+
+            return Server(processes)
 
 
 def ensemble(settings: Mapping[str, object] | None = None, /, *, size: int = 3, **more: object) -> Ensemble:
     """Start servers with the numbers 1 to `size`, and wait until they have a leader. Otherwise like `server`."""
-    from consensus_lab.zookeeper.testing.processes import check_size, launched
+    from consensus_lab.zookeeper.testing.real_files import real_files
 
-    with launched(check_size(size), settings, more) as processes:
-        from consensus_lab.zookeeper.testing.several import Ensemble
+    with real_files():
+        from consensus_lab.zookeeper.testing.processes import check_size, launched
 
-        return Ensemble(processes)
+        with launched(check_size(size), settings, more) as processes:
+            from consensus_lab.zookeeper.testing.several import Ensemble
+
+            return Ensemble(processes)
 
 
 def __getattr__(name: str) -> Any:

@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
+from io import FileIO
 from typing import Self
 from weakref import WeakSet
 
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError
 from consensus_lab.zookeeper.serve.faults.child import Down
-from consensus_lab.zookeeper.serve.faults.control import EVERY, Control
+from consensus_lab.zookeeper.serve.faults.control import EVERY, SYSTEM, Control
 from consensus_lab.zookeeper.serve.faults.looking import looks
 from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo, hexadecimal
 from consensus_lab.zookeeper.testing.answers_report import Tried
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
 from consensus_lab.zookeeper.testing.lost_answers import Errors, lose_each_answer
 from consensus_lab.zookeeper.testing.processes import Processes
+from consensus_lab.zookeeper.testing.real_files import file_faker, real_files
 from consensus_lab.zookeeper.testing.relay import Relay
 from consensus_lab.zookeeper.testing.settings import settings_of
 from consensus_lab.zookeeper.testing.slow_faults import SparingControl
@@ -90,7 +91,7 @@ class Servers:
         """What the servers have logged since the last reset, with a line for each fault, and the lost answers last."""
         if self.closed:
             return ""
-        with self._processes.log.open("rb") as file:
+        with FileIO(self._processes.log) as file:
             file.seek(self._log_begins)
             parts = []
             for after, fault in self._done:
@@ -99,6 +100,9 @@ class Servers:
         for session, operation, path in self.lost_answers:
             text += f"{'':12} FAULT has lost the answer to {operation} {path}, in session {hexadecimal(session)}\n"
         return text
+
+    def _log_size(self) -> int:
+        return int(SYSTEM.stat(self._processes.log).st_size)
 
     # -- faults --------------------------------------------------------------------------------------------------------
 
@@ -190,7 +194,7 @@ class Servers:
             advanced = control.advance_time(seconds)
         for id in control.given_up:
             line = f"{'':12} FAULT has waited in vain for the client of session {hexadecimal(id)}: it counts as gone"
-            self._done.append((self._processes.log.stat().st_size, line))
+            self._done.append((self._log_size(), line))
         return advanced
 
     def _absent(self) -> str:
@@ -211,11 +215,13 @@ class Servers:
     def _fault(self, name: str, *given: object, session: object = EVERY) -> Noted:
         """Around a fault: note it for the log."""
         control = self._control
+        if name == "restart" and file_faker():
+            raise FaultError("no server can start while pyfakefs hides its files: put restart under `with Pause(fs):`")
         shown = [repr(each) for each in given]
         if session is not EVERY:
             shown.append(hexadecimal(session) if isinstance(session, int) else repr(session))
         line = f"{datetime.now().time().isoformat('milliseconds')} FAULT {name}({', '.join(shown)})"
-        self._done.append((self._processes.log.stat().st_size, line))
+        self._done.append((self._log_size(), line))
         return Noted(control, partial(self._done.remove, self._done[-1]))
 
     def _session(self, given: object) -> object:
@@ -239,7 +245,7 @@ class Servers:
 
     def _unused_faults(self) -> str:
         """Say which losses have hit no request, or perhaps the wrong one, and take them back. Empty if none has."""
-        if self.closed or os.getpid() != self._processes.owner:
+        if self.closed or SYSTEM.getpid() != self._processes.owner:
             return ""
         unaimed = [
             f"lose_next_answer has lost the answer to {operation} {path}, which sets a watch.\n{NAME_THE_PATH}"
@@ -271,7 +277,7 @@ class Servers:
     def _control(self) -> Control:
         if self.closed:
             raise RuntimeError(f"{self!r} has ended: use it inside its with statement, or inside its test")
-        if os.getpid() != self._processes.owner:
+        if SYSTEM.getpid() != self._processes.owner:
             raise RuntimeError("only the process that has started a server can do this; a forked one can use .hosts")
         return self._faults
 
@@ -299,18 +305,23 @@ class Servers:
             if new_ports:
                 processes.change_client_ports(may_have_clients=self._may_have_clients())
             changed, processes.settings = settings != processes.settings, settings
-            processes.write_settings()
+            with real_files():
+                processes.write_settings()
+                for child in processes.children.values():
+                    child.start()  # after `kill`
             is_empty = False
             with suppress(Down, TimeoutError):
                 is_empty = self._empty(changed=changed, new_ports=new_ports)
             if not is_empty:
-                processes.start_afresh()
-                self._await_start(may_move=new_ports)
+                with real_files():
+                    processes.start_afresh()
+                    self._await_start(may_move=new_ports)
         except BaseException:
-            self._processes.close()  # half a reset must not reach the next test
+            with real_files():
+                self._processes.close()  # half a reset must not reach the next test
             raise
         self._done.clear()
-        self._log_begins = processes.log.stat().st_size
+        self._log_begins = self._log_size()
 
     def _empty(self, *, changed: bool, new_ports: bool) -> bool:
         """Do the reset in the running processes, which is quick. Returns False if they must be started again."""
@@ -329,7 +340,7 @@ class Servers:
             self._faults.settle()
             codes = [processes.exit_code(sid) for sid in processes.children.keys() - self._faults.states().keys()]
             if not codes:
-                self._log_begins = processes.log.stat().st_size
+                self._log_begins = self._log_size()
                 return
             if PORT_TAKEN not in codes or not starts_left:
                 raise processes.why_not_started(codes)
@@ -342,7 +353,8 @@ class Servers:
         try:
             unused = self._unused_faults()
         finally:
-            self._processes.close()
+            with real_files():
+                self._processes.close()
         if unused:
             raise FaultError(unused)
 

@@ -108,8 +108,6 @@ class Ensemble(Servers):
         if changed or processes.settings.get("reconfigEnabled", "false").lower() != "false":
             return False
         children = processes.children.values()
-        for child in children:
-            child.start()
         control.settle()
         last = max(child.ask("close_doors") for child in children)
         if not last or not all(child.ask("empty_at", last) for child in children):

@@ -72,6 +72,4 @@ class Server(Servers):
             self._processes.children[ONLY].ask("save")
 
     def _empty(self, *, changed: bool, new_ports: bool) -> bool:
-        child = self._processes.children[ONLY]
-        child.start()  # after `kill`
-        return bool(child.ask("renew", not new_ports))
+        return bool(self._processes.children[ONLY].ask("renew", not new_ports))

@@ -156,6 +156,16 @@ def needs_it_at_the_end(zookeeper):
     yield
     assert zookeeper.sessions == []
 
+@pytest.fixture(scope="module")
+def as_advised():
+    from consensus_lab.zookeeper.testing import server
+
+    with server(tickTime=5) as zookeeper:
+        yield zookeeper
+
+def test_wide_and_with_settings(as_advised):
+    assert as_advised.sessions == []
+
 def test_ends_paused(zookeeper, needs_it_at_the_end):
     zookeeper.pause()
 """
@@ -178,7 +188,7 @@ def test_only_a_failure_shows_the_faults_and_the_log(project):
     assert "size=5 has no effect on the fixture zookeeper" in before
     assert re.search(r"thread pool_0 .*\nE +test_it.py:\d+: stuck.wait\(\), event.wait\(\)", shown), shown
     assert re.search(r"Python cannot exit .*: mine\.", shown), "the pool and kazoo's handler do not keep it"
-    assert shown.splitlines()[-1].startswith("4 failed, 2 passed, 3 errors in "), shown
+    assert shown.splitlines()[-1].startswith("4 failed, 3 passed, 3 errors in "), shown
 
 
 def test_a_run_that_does_not_use_it_imports_nearly_nothing_and_keeps_its_own_fixture(project):
@@ -263,7 +273,7 @@ WITHOUT_PYTEST = """
 import subprocess, sys
 subprocess.CREATE_NEW_PROCESS_GROUP = 0  # the imitation of Windows leaves this module as it is
 from kazoo.client import KazooClient
-from consensus_lab.zookeeper.testing import ensemble, server
+from consensus_lab.zookeeper.testing import server
 
 with server() as zookeeper:
     zookeeper.reset(new_ports=True)
@@ -280,23 +290,15 @@ with server() as zookeeper:
     client.close()
 assert "pytest" not in sys.modules
 print("one server works")
-if sys.argv[1] == "windows":
-    try:
-        ensemble()
-    except RuntimeError as error:
-        print(error)
 """
 
 
 @pytest.mark.sample("windows")
-@pytest.mark.parametrize(
-    ("system", "more"), [("windows", "an ensemble needs Linux or macOS."), ("macos", "")], ids=["windows", "macos"]
-)
-def test_a_server_runs_on_other_systems_and_without_pytest(project, system, more):
+@pytest.mark.parametrize("system", ["windows", "macos"])
+def test_a_server_runs_on_other_systems_and_without_pytest(project, system):
     project.variables["PYTHONPATH"] += f"{os.pathsep}{REPO / 'tests' / 'compatibility' / system}"
-    shown = project.run(sys.executable, "-W", "error", "-c", WITHOUT_PYTEST, system)
-    assert shown.startswith(f"one server works\n{more}"), shown
-    assert shown.count("\n") == 1 + bool(more), shown
+    shown = project.run(sys.executable, "-W", "error", "-c", WITHOUT_PYTEST)
+    assert shown == "one server works\n"
     assert project.folders_left() == []
 
 
@@ -314,11 +316,20 @@ def test_a_failure_under_a_mock_is_reported_and_the_next_test_runs(project):
             monkeypatch.setattr("pathlib.Path.open", fake)
             assert 1 == 2
 
-        def test_next(zookeeper):
-            pass
+        def test_anything_else(zookeeper, monkeypatch):
+            monkeypatch.setattr(type(zookeeper), "log", property(lambda self: 1 / 0))
+            assert 1 == 2
+
+        def test_next(zookeeper, monkeypatch):
+            monkeypatch.setattr("os.getpid", lambda: 7)
+            zookeeper.lose_next_answer()
+            assert zookeeper._unused_faults()
+
+        def test_without_a_server(monkeypatch):
+            monkeypatch.setattr("pathlib.Path.unlink", lambda *given, **named: None)
         """
     )
     output = project.run(*PYTEST)
-    assert "2 failed, 1 passed" in output
+    assert "3 failed, 2 passed" in output, output
     assert "FAULT advance_time(5)" in output
     assert output.count("The log could not be read") == 1

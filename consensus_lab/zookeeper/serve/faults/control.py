@@ -6,9 +6,12 @@ behalf of its parent. The waiting is all here: `Control` asks for the servers' s
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from importlib import import_module
+from io import FileIO
 from itertools import count
 from pathlib import Path
 from time import monotonic
@@ -34,6 +37,8 @@ IMPATIENCE = (1, 2, 4, 8)  # seconds after which servers that do not serve begin
 BACKOFF, LONGEST_PAUSE = 3, 60.0
 """kazoo about doubles its pause after each vain attempt to connect. So the pause can last this many times as long as
 the client has been kept away, and at most these seconds."""
+SYSTEM = import_module(os.name)
+"""The functions behind `os`. Like `FileIO`, they reach the real files also in a test that mocks `os` or `pathlib`."""
 EVERY = object()
 """All clients. None cannot mean that: it is the `client_id` of a kazoo client that is not connected."""
 
@@ -93,7 +98,7 @@ class Control(Looking):
 
     def waiting_losses(self) -> list[tuple[str, str | None, str | None]]:
         """The calls of `lose_next_answer` whose request has not come yet, as in `Switches`."""
-        return [loss for loss in self.switches.losses if Path(loss[0]).exists()]
+        return [loss for loss in self.switches.losses if SYSTEM.access(loss[0], os.F_OK)]
 
     def passed_requests(self) -> list[str]:
         """The first requests since the last `lose_next_answer` that were not the one it waits for."""
@@ -105,7 +110,7 @@ class Control(Looking):
         withdrawn = []
         for token, path, operation in self.switches.losses:
             with suppress(FileNotFoundError):  # a server has taken it
-                Path(token).unlink()
+                SYSTEM.unlink(token)
                 withdrawn.append((path, operation))
         return withdrawn
 
@@ -164,7 +169,7 @@ class Control(Looking):
         chosen = arguments.path_of(path), arguments.operation_of(operation)
         with self._lock:
             token = next(self._tokens)
-            token.touch()
+            FileIO(token, "w").close()
             self.switch(losses=[*self.waiting_losses(), (str(token.absolute()), *chosen)])
 
     # -- time ----------------------------------------------------------------------------------------------------------
