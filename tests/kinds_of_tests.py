@@ -125,7 +125,7 @@ def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
         item.user_properties.append(("processor time", time.process_time() - begun))
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter") -> None:  # pytest 8.0 lacks the name
     """Say how to repeat what a soak found, and name the tests that should be marked long. None fails for its time."""
     stats, config = terminalreporter.stats, terminalreporter.config
     failed = [report.nodeid for report in (*stats.get("failed", ()), *stats.get("error", ()))]
