@@ -57,6 +57,12 @@ def test_both_languages_show_the_same_examples():
     assert sum(bool(shown) for _, shown in EXAMPLES.values()) == english.count("```text")
 
 
+def test_each_example_that_fails_has_a_fix_that_passes():
+    for name in (name for name, (_, shown) in EXAMPLES.items() if shown):
+        fix = "test_receipt.py" if name == "test_visits.py" else name.replace(".py", "_fixed.py")
+        assert not EXAMPLES[fix][1]
+
+
 @pytest.mark.long
 def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
     has_java = write_zkcli(tmp_path)
