@@ -68,6 +68,11 @@ class Watcher:
         for other in others:
             other.fire(event)
 
+    @property
+    def has_fired(self) -> bool:
+        """Whether an event has come, and was not awaited yet."""
+        return self._event is not None
+
     def also_tell(self, other: Watcher) -> None:
         """Have another watcher fire with this one, at once if this one has fired."""
         if self._event is not None:

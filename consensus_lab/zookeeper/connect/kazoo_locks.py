@@ -5,23 +5,26 @@ kazoo's. Several tasks may share one object, `cancel` ends a wait, and on a Kazo
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
+from threading import Thread, current_thread
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from kazoo.exceptions import CancelledError
 
-from consensus_lab.zookeeper.client import NoNodeError, SessionExpiredError, again
+from consensus_lab.zookeeper.client import KazooState, NoNodeError, SessionExpiredError, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.connect.callbacks import outcome
-from consensus_lab.zookeeper.connect.calls import checked, do_in
+from consensus_lab.zookeeper.connect.calls import checked, do_in, running_loop
 from consensus_lab.zookeeper.connect.kazoo_recipes import FIRST_LOOK, in_any_session, is_short, lasting
 from consensus_lab.zookeeper.recipes import locks, semaphore
 from consensus_lab.zookeeper.recipes.basics import check_timeout
-from consensus_lab.zookeeper.recipes.exactly_once import delete_once, number
+from consensus_lab.zookeeper.recipes.exactly_once import delete_once
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.connect.client import Client
+
+Caller = asyncio.Task[Any] | Thread
 
 
 class Contender(AsyncOnly):
@@ -118,20 +121,35 @@ class Lock(Contender):
         self, zk: Client, path: str, identifier: str | None = None, extra_lock_patterns: Iterable[str] = ()
     ) -> None:
         super().__init__(zk, self.kind(zk, path, identifier, extra_lock_patterns))
-        self._holder: asyncio.Task[Any] | None = None
+        self._holder: Caller | None = None
 
     @property
     def node(self) -> str | None:
         """The name of this lock's node, while it holds the lock or waits for it."""
         return self._recipe.mine if self._recipe.in_use and self._recipe.mine else None
 
-    @checked
-    async def acquire(self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True) -> bool:  # noqa: ASYNC109
+    def acquire(
+        self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True
+    ) -> Coroutine[Any, Any, bool]:
         """As in the recipe, but False if this object itself is in use for all that time."""
+        caller = (running_loop() and asyncio.current_task()) or current_thread()  # `wait_for` runs it in another task
+        return self._acquire(caller, blocking, timeout, ephemeral)
+
+    def _is_left_over(self, me: Caller) -> bool:
+        """Whether it was acquired in a session that has ended, and no other task is going to release it."""
+        has_ended = self._recipe.session != self.zk.me or self.zk.state is KazooState.LOST
+        is_orphan = isinstance(self._holder, asyncio.Task) and self._holder.done()
+        return self.is_acquired and has_ended and (self._holder is me or is_orphan)
+
+    @checked
+    async def _acquire(self, me: Caller, blocking: bool, timeout: float | None, ephemeral: bool) -> bool:  # noqa: ASYNC109
         if not ephemeral:
             raise ValueError(locks.ALWAYS_EPHEMERAL)
-        end, me = _end(timeout), asyncio.current_task()
-        if blocking and timeout is None and self.is_acquired and self._holder is me:
+        end = _end(timeout)
+        if self._is_left_over(me):
+            self._left, self._recipe.in_use, self._recipe.is_acquired = self._recipe.mine, False, False
+            self._turn.release()
+        if blocking and timeout is None and self.is_acquired and self._holder is asyncio.current_task():
             warning = "a task waits for the lock %s, which it has acquired itself: write `await lock.release()` before"
             self.zk.logger.warning(warning, self.path)
         if not await self._take_turn(waits=blocking and timeout != 0, end=end):
@@ -158,7 +176,7 @@ class Lock(Contender):
 
     async def __aenter__(self) -> int:
         await self.acquire()
-        return number(self._recipe.mine)
+        return self._recipe.fencing_token()
 
     async def __aexit__(self, *error: object) -> None:
         await self.release()

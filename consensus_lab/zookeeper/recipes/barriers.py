@@ -21,6 +21,8 @@ from consensus_lab.zookeeper.client import (
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_once, delete_once
+from consensus_lab.zookeeper.recipes.locks import PlaceDeleted
+from consensus_lab.zookeeper.recipes.long_use import outlasts
 
 NODES = ("/barrier",)
 """The nodes that the recipes of this file need."""
@@ -127,8 +129,8 @@ class DoubleBarrier(Recipe, AsyncOnly):
                     present = [name for name in await again(self.zk.get_children, self.path) if name != READY]
                     if len(present) >= self.clients:
                         await create_once(self.zk, f"{self.path}/{READY}")
-                    else:
-                        await ready
+                    elif not await outlasts(self.zk, f"{self.path}/{self.mine}", ready):
+                        raise PlaceDeleted(f"{self.path}: somebody has deleted this client's node; enter again")
                     return
                 else:
                     await delete_once(self.zk, f"{self.path}/{self.mine}")
@@ -191,6 +193,8 @@ class DoubleBarrier(Recipe, AsyncOnly):
     async def _go_out(self, mine: str, members: dict[str, int]) -> None:
         """While this client's node exists, nobody is in the next round. So the nodes beside it are the `members`."""
         while children := await children_of(self.zk, self.path):
+            if not members and mine not in children and READY not in children:
+                return  # its node was lost, and its round has ended without it
             if mine in children or not members:
                 members.update({name: self.zk.cnxn.last_zxid for name in sorted(children) if name != READY})
             names = sorted(members.keys() & children)

@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 
-from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
+from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
-from consensus_lab.zookeeper.recipes.exactly_once import commit_once
+from consensus_lab.zookeeper.recipes.exactly_once import check_numbers, commit_once
+from consensus_lab.zookeeper.recipes.long_use import refuse_if_used_up
 
 NODES = ("/config",)
 """The nodes that the recipes of this file need."""
@@ -29,8 +30,12 @@ class Configuration(Recipe):
         """
         zk, path = self.zk, self.path
         while True:
-            # after a lost answer one is left over
-            folder = await again(zk.create, f"{path}/version-", sequence=True, makepath=True)
+            try:  # after a lost answer one is left over
+                folder = await again(zk.create, f"{path}/version-", sequence=True, makepath=True)
+            except NodeExistsError:
+                await refuse_if_used_up(zk, path)
+                raise
+            await check_numbers(zk, f"{path}/version-", folder)
             changes = zk.transaction()
             for name, value in parts.items():
                 changes.create(f"{folder}/{name}", value)

@@ -18,8 +18,9 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.basics import children_of, tidy
+from consensus_lab.zookeeper.recipes.basics import children_of, is_real, tidy
 from consensus_lab.zookeeper.recipes.exactly_once import append_once, number
+from consensus_lab.zookeeper.recipes.long_use import next_number
 
 NODES = ("/commands", "/progress")
 """The nodes that the recipes of this file need."""
@@ -54,10 +55,21 @@ class Worker:
         while True:
             with Watcher() as given:
                 names = await children_of(self.zk, self.commands, watch=given)
+                if names and last >= 0 and is_real(self.zk):
+                    await self._refuse_old_progress(last)
                 later = [name for name in names if number(name) > last]
                 if later:
                     return min(later, key=number)
                 await given
+
+    async def _refuse_old_progress(self, last: int) -> None:
+        """Below a new parent the numbers begin at 0 again, and this worker would take the new commands for done."""
+        parent, noted = await again(self.zk.exists, self.commands), await again(self.zk.exists, self.mine)
+        if parent and (not noted or parent.czxid > noted.mzxid or next_number(parent) <= last):
+            raise NoNodeError(
+                f"{self.commands}: somebody has deleted this node or the worker's progress since command {last}. "
+                f"To do all commands that are there now, delete {self.mine} if it exists, and call again"
+            )
 
     async def do_next(self, do: Do) -> None:
         """Do the next command, and note it afterwards."""

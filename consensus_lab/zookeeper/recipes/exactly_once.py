@@ -23,6 +23,7 @@ from consensus_lab.zookeeper.client import (
     again,
 )
 from consensus_lab.zookeeper.recipes.basics import children_of, tidy
+from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, is_past_the_end, refuse_if_used_up
 
 DIGITS = 10
 """The number of digits that a sequential node gets."""
@@ -31,6 +32,15 @@ DIGITS = 10
 def number(name: str) -> int:
     """A sequence node's number: also its place in line, and a fencing token."""
     return int(name[-DIGITS:])
+
+
+async def check_numbers(zk: ZooKeeper, prefix: str, *made: str) -> None:
+    """If the parent has run out of numbers for these new nodes, delete them, and raise NumbersUsedUp."""
+    if any(is_past_the_end(path, prefix) for path in made):
+        for path in made:
+            with suppress(NoAuthError):
+                await delete_once(zk, path)
+        raise NumbersUsedUp(tidy(prefix.rpartition("/")[0]))
 
 
 async def create_numbered(zk: ZooKeeper, path: str, prefix: str, value: bytes = b"") -> str:
@@ -44,9 +54,11 @@ async def create_numbered(zk: ZooKeeper, path: str, prefix: str, value: bytes = 
         while True:
             try:
                 made = await zk.create(f"{path}/{prefix}", value, ephemeral=True, sequence=True, makepath=True)
+                await check_numbers(zk, f"{path}/{prefix}", made)
                 return made.rpartition("/")[2]
             except ConnectionLoss:
                 if name := await find_numbered(zk, path, prefix):
+                    await check_numbers(zk, f"{path}/{prefix}", f"{path}/{name}")
                     return name
     except Exception:
         raise
@@ -183,8 +195,13 @@ async def append_once(zk: ZooKeeper, prefix: str, values: Sequence[bytes], besid
     parent, writes = tidy(prefix.rpartition("/")[0]), zk.transaction()
     for value in values:
         writes.create(prefix, value, sequence=True)
-    try:
-        await commit_once(zk, writes, beside, or_below=parent != beside)
-    except NoNodeError:
-        await again(zk.ensure_path, parent)
-        await commit_once(zk, writes, beside, or_below=parent != beside)
+    while True:
+        try:
+            made = await commit_once(zk, writes, beside, or_below=parent != beside)
+            break
+        except NoNodeError:
+            await again(zk.ensure_path, parent)
+        except NodeExistsError:
+            await refuse_if_used_up(zk, parent)
+            raise
+    await (check_numbers(zk, prefix, *made) if made else refuse_if_used_up(zk, parent))

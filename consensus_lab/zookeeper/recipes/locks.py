@@ -19,6 +19,7 @@ from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes import curator
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, texts_of, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_numbered, delete_once, number
+from consensus_lab.zookeeper.recipes.long_use import warn
 
 NODES = ("/lock",)
 """The nodes that the recipes of this file need."""
@@ -27,6 +28,7 @@ IN_USE = (
     "this {kind} is in use: if this task has acquired it, also in a session that has expired, call its "
     "`release` first. Give each other task a {kind} of its own, with the same path"
 )
+DELETED = "somebody has deleted a node of {path} while this client held it: another may have held it at the same time"
 ALWAYS_EPHEMERAL = "a lock's node is always ephemeral, or a crash would block all: leave out `ephemeral`"
 
 
@@ -58,6 +60,9 @@ class Lock(Recipe, AsyncOnly):
         self.mine = ""
         self.in_use = self.is_acquired = False
         self._behind = 0  # the node of Curator's that this client's follows
+        self.session = ""  # `zk.me` at the last `acquire`
+        self.was_deleted = False  # whether the last release found that somebody else had deleted the node
+        self._token = -1  # the last one
 
     async def wait_for_turn(self) -> None:
         """Wait until no node stands before this client's."""
@@ -122,7 +127,14 @@ class Lock(Recipe, AsyncOnly):
 
     async def __aenter__(self) -> int:
         await self.acquire()
-        return number(self.mine)
+        return self.fencing_token()
+
+    def fencing_token(self) -> int:
+        """The number of this client's node. Ask once for each `acquire`."""
+        last, self._token = self._token, number(self.mine)
+        if self._token <= last:
+            warn(self.zk, f"somebody has deleted {self.path}, so its fencing tokens have begun again at 0")
+        return self._token
 
     async def acquire(self, blocking: bool = True, timeout: float | None = None, ephemeral: bool = True) -> bool:  # noqa: ASYNC109
         """Wait for the lock, and return True. With `blocking=False`, return False if it is not free. Raises LockTimeout
@@ -131,14 +143,14 @@ class Lock(Recipe, AsyncOnly):
         if not ephemeral:
             raise ValueError(ALWAYS_EPHEMERAL)
         if self.in_use:
-            if not blocking:
+            if not blocking and self.session == self.zk.me:
                 return False
             raise RuntimeError(IN_USE.format(kind="Lock"))
         attempt = self._acquire(waits=blocking and timeout != 0)
         return await in_time(self.zk, attempt, blocking, timeout, f"the lock {self.path} was not free")
 
     async def _acquire(self, *, waits: bool) -> bool:
-        self.in_use, self.mine, self._behind = True, "", 0
+        self.in_use, self.mine, self._behind, self.session = True, "", 0, self.zk.me
         try:
             self.mine = await self.stand_in_line()
             if waits:
@@ -173,7 +185,10 @@ class Lock(Recipe, AsyncOnly):
 
     async def __aexit__(self, *error: object) -> None:
         self.in_use = self.is_acquired = False
-        await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
+        found = await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
+        self.was_deleted = found is False and self.session == self.zk.me
+        if self.was_deleted:
+            warn(self.zk, DELETED.format(path=self.path))
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

@@ -8,10 +8,21 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Literal, NoReturn
 
-from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, NoNodeError, ZooKeeper, again, enter, leave
+from consensus_lab.zookeeper.client import (
+    BadVersionError,
+    ConnectionLoss,
+    NodeExistsError,
+    NoNodeError,
+    ZooKeeper,
+    again,
+    enter,
+    leave,
+)
 from consensus_lab.zookeeper.client.arguments import whole
 from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, commit_once, delete_once, number
+from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, is_past_the_end, refuse_if_used_up, set_if_unchanged
+from consensus_lab.zookeeper.wire.numbers import MAX_INT
 
 NODES = ("/ids", "/counter")
 """The nodes that the recipes of this file need."""
@@ -20,18 +31,37 @@ NODES = ("/ids", "/counter")
 class Numbers(Recipe):
     """``await Numbers(zk, "/ids").next()``."""
 
+    _highest = -1  # that this object has returned
+
     async def next(self) -> int:
         """A number that no other client gets. Its node is not needed any more, because the parent keeps the count."""
+        highest = self._highest
         while True:
             try:
                 made = await self.zk.create(f"{self.path}/id-", ephemeral=True, sequence=True, makepath=True)
             except ConnectionLoss:
                 continue  # the first number may be lost, but a new one is fine
+            except NodeExistsError:
+                await refuse_if_used_up(self.zk, self.path)
+                raise
             except BaseException:  # such as a time limit: the node may be created all the same
                 self.zk.in_background(self._delete_own_nodes())
                 raise
             self.zk.in_background(delete_once(self.zk, made))
-            return number(made)
+            return self._if_unique(made, highest)
+
+    def _if_unique(self, made: str, highest: int) -> int:
+        """The number of a new node. It must be above the `highest` from before the request."""
+        if is_past_the_end(made, "id-"):
+            raise NumbersUsedUp(self.path)
+        if number(made) <= highest:
+            self._highest = MAX_INT  # other clients may have had any later number, too
+            raise NoNodeError(
+                f"{self.path}: somebody has deleted this node, so its numbers have begun again, and are not unique. "
+                "If the old ones are no longer in use, make a new Numbers"
+            )
+        self._highest = max(self._highest, number(made))
+        return number(made)
 
     async def _delete_own_nodes(self) -> None:
         for path in await again(self.zk.get_ephemerals, prefix := f"{self.path}/id-"):
@@ -81,7 +111,7 @@ class Counter(Recipe):
                 data, stat = await again(self.zk.get, self.path)
             before = self._number(data)
             total = before + amount
-            change = self.zk.transaction().set_data(self.path, self._data(total), stat.version)
+            change = set_if_unchanged(self.zk, self.path, self._data(total), stat.version)
             try:
                 await commit_once(self.zk, change, beside=self.path, or_below=True)
             except BadVersionError:

@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, let_go, tidy, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, tidy, within
 from consensus_lab.zookeeper.recipes.exactly_once import append_once, commit_once, delete_once
 
 NODES = ("/queue", "/queue/entries", "/queue/taken")
@@ -245,10 +245,11 @@ class LockingQueue(_AnyQueue):
                 if not await self._is_mine(mark, me):
                     return
 
-    async def _unmark_if_mine(self, mark: str, me: bytes) -> None:
-        """Delete a mark if a cancelled call has left it."""
-        if await self._is_mine(mark, me):
+    async def _unmark_if_mine(self, mark: str, me: bytes) -> bool:
+        """Delete a mark, unless it is gone or another consumer's."""
+        if is_mine := await self._is_mine(mark, me):
             await self._unmark(mark, me)
+        return is_mine
 
     async def _is_mine(self, mark: str, me: bytes) -> bool:
         await again(self.zk.sync, mark)
@@ -274,30 +275,46 @@ class LockingQueue(_AnyQueue):
 
     async def consume(self) -> bool:
         """Delete the element and its mark, because the work is done. False if this client has none."""
-        if name := self._forget():
-            try:
-                await let_go(self.zk, self._delete(name))
-            except Exception:
-                raise
-            except BaseException:
-                self.zk.in_background(self._delete(name))
-                raise
-        return bool(name)
+        if not (name := self._forget()):
+            return False
+        me = self._me
+        try:
+            return await let_go(self.zk, self._delete(name, me)) is not False
+        except Exception:
+            raise
+        except BaseException:
+            self.zk.in_background(self._delete(name, me))
+            raise
 
-    async def _delete(self, name: str) -> None:
-        await delete_once(self.zk, f"{self.path}/entries/{name}")
-        await delete_once(self.zk, f"{self.path}/taken/{name}")
+    async def _delete(self, name: str, me: bytes) -> bool:
+        entry, mark = f"{self.path}/entries/{name}", f"{self.path}/taken/{name}"
+        if is_real(self.zk) and not await self._is_as_taken(entry, mark, me):
+            await self._unmark_if_mine(mark, me)
+            return False
+        await delete_once(self.zk, entry)
+        await delete_once(self.zk, mark)
+        return True
+
+    async def _is_as_taken(self, entry: str, mark: str, me: bytes) -> bool:
+        """If somebody has deleted the queue, its numbers begin again, and a new element may have the same name."""
+        try:
+            owner, marked = await again(self.zk.get, mark)
+        except NoNodeError:
+            return False
+        element = await again(self.zk.exists, entry)
+        return bool(owner == me and element and element.czxid < marked.czxid)
 
     async def release(self) -> bool:
         """Give the element back: the work is not done, and another consumer may take it. False if there is none."""
-        if name := self._forget():
-            mark, me = f"{self.path}/taken/{name}", self._me
-            try:
-                await let_go(self.zk, self._unmark(mark, me))
-            except BaseException:
-                self.zk.in_background(self._unmark_if_mine(mark, me))
-                raise
-        return bool(name)
+        if not (name := self._forget()):
+            return False
+        mark, me = f"{self.path}/taken/{name}", self._me
+        unmark = self._unmark_if_mine if is_real(self.zk) else self._unmark
+        try:
+            return await let_go(self.zk, unmark(mark, me)) is not False
+        except BaseException:
+            self.zk.in_background(self._unmark_if_mine(mark, me))
+            raise
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:

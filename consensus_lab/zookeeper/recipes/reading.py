@@ -6,6 +6,8 @@ from typing import NamedTuple
 
 from consensus_lab.zookeeper.client import ZnodeStat, again
 from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
+from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, next_number
+from consensus_lab.zookeeper.wire.numbers import MAX_INT, int32
 
 
 class Reader(Recipe):
@@ -51,5 +53,7 @@ class Sighting:
         before = self.before
         if after.czxid != before.czxid:
             return None
-        both, more = after.cversion - before.cversion, after.numChildren - before.numChildren
-        return Changes(after.version - before.version, (both + more) // 2, (both - more) // 2)
+        if next_number(after) == MAX_INT:  # then creations are not counted any more
+            raise NumbersUsedUp("the node of this Stat")
+        both, more = int32(after.cversion - before.cversion), after.numChildren - before.numChildren
+        return Changes(int32(after.version - before.version), (both + more) // 2, (both - more) // 2)

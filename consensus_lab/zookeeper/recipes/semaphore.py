@@ -12,7 +12,8 @@ from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, agai
 from consensus_lab.zookeeper.client.arguments import AsyncOnly, shown
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, let_go, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
-from consensus_lab.zookeeper.recipes.locks import IN_USE, Lock, in_time
+from consensus_lab.zookeeper.recipes.locks import DELETED, IN_USE, Lock, PlaceDeleted, in_time
+from consensus_lab.zookeeper.recipes.long_use import warn
 
 
 class Semaphore(Recipe, AsyncOnly):
@@ -41,8 +42,12 @@ class Semaphore(Recipe, AsyncOnly):
             with Watcher() as changed:
                 if len(await children_of(self.zk, self.path, changed if waits else None)) < self.max_leases:
                     lease = f"{self.path}/{self.mine}"
-                    await create_once(self.zk, lease, self.identifier.encode(), ephemeral=True, makepath=True)
-                    return True
+                    try:
+                        await create_once(self.zk, lease, self.identifier.encode(), ephemeral=True)
+                        return True
+                    except NoNodeError:  # somebody has deleted the path, and with it the number of leases
+                        await self._agree_on_number()
+                        continue
                 if not waits:
                     return False
                 await changed
@@ -58,6 +63,8 @@ class Semaphore(Recipe, AsyncOnly):
             self.zk.in_background(lock.release())
             raise
         await lock.release()
+        if taken and lock.was_deleted:  # then another client may have counted at the same time
+            raise PlaceDeleted(f"{lock.path}: somebody has deleted this client's place in line")
         return taken
 
     async def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:  # noqa: ASYNC109
@@ -98,7 +105,9 @@ class Semaphore(Recipe, AsyncOnly):
         """Give the lease back. False if this Semaphore has none."""
         if held := self.is_acquired:
             self.in_use = self.is_acquired = False
-            await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
+            found = await let_go(self.zk, delete_once(self.zk, f"{self.path}/{self.mine}"))
+            if found is False and self.mine.startswith(self.zk.me):
+                warn(self.zk, DELETED.format(path=self.path))
         return held
 
     async def lease_holders(self) -> list[str]:

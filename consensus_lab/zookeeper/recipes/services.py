@@ -19,9 +19,12 @@ from consensus_lab.zookeeper.client import (
 )
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy
 from consensus_lab.zookeeper.recipes.exactly_once import commit_once, create_once, delete_once, own_name
+from consensus_lab.zookeeper.recipes.long_use import outlasts, set_if_unchanged
 
 NODES = ("/services", "/services/web", "/loads")
 """The nodes that the recipes of this file need."""
+PAUSE = 1.0
+"""Seconds before a deleted instance is listed again. Without them, a recursive delete might never end."""
 
 
 class Instance:
@@ -55,13 +58,19 @@ class Instance:
         while True:
             try:
                 await self.register()
-                while True:
-                    with self.zk.state_change() as changed:
-                        await changed
+                await self._while_listed()
             except ConnectionClosedError:  # by the program, which wants no new session
                 return
             except SessionExpiredError:
                 await self.zk.restart()
+
+    async def _while_listed(self) -> None:
+        """Return if somebody deletes the node. The end of the session raises its error."""
+        while True:
+            with self.zk.state_change() as changed:
+                if not await outlasts(self.zk, self._listed or self.path, changed):
+                    break
+        await self.zk.sleep(PAUSE)
 
     @classmethod
     async def play(cls, zk: ZooKeeper) -> None:
@@ -96,7 +105,7 @@ class LoadBalancer(Recipe):
                 name = min(loads, key=lambda each: int(loads[each][0] or b"0"))
                 data, stat = loads[name]
                 load = str(int(data or b"0") + 1).encode()
-                change = self.zk.transaction().set_data(f"{self.path}/{name}", load, stat.version)
+                change = set_if_unchanged(self.zk, f"{self.path}/{name}", load, stat.version)
                 await commit_once(self.zk, change, beside=self.path)
             except (BadVersionError, NoNodeError):  # another client was faster, or a server is gone
                 continue
