@@ -30,9 +30,10 @@ def top_frames() -> dict[int, FrameType]:
 
 def handled_by(thread: threading.Thread) -> BaseException | None:
     """The error that a thread is handling, if this Python can tell."""
-    found = getattr(sys, "_current_exceptions", dict)().get(thread.ident)
-    error: BaseException | None = found[1] if isinstance(found, tuple) else found  # a tuple before Python 3.12
-    return error
+    handled: dict[int, object] = getattr(sys, "_current_exceptions", dict)()
+    found = handled.get(thread.ident or 0)
+    error = found[1] if isinstance(found, tuple) else found  # a tuple before Python 3.12
+    return error if isinstance(error, BaseException) else None
 
 
 def of_user(frames: Iterable[FrameSummary]) -> list[FrameSummary]:

@@ -20,7 +20,7 @@ from typing import Any
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.testing import real_clock
-from consensus_lab.zookeeper.testing.causes import causes, innermost
+from consensus_lab.zookeeper.testing.causes import innermost
 from consensus_lab.zookeeper.testing.other_threads import OURS, abandon, busy, handled_by, of_user, place_of, top_frames
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
@@ -67,7 +67,7 @@ class UserRun:
         self._thread.join(min(time_limit, threading.TIMEOUT_MAX))
         self.hung = self._thread.is_alive()
         if self.hung:
-            self.frames, self.handling = self._stack(), handled_by(self._thread)
+            self.frames, self.handling = self._stack(), handled_by(self._thread) or _handled_in(self._awaited)
             self.others = {it.name: place for it, place in busy(self._older).items() if it is not self._thread}
         elif self._raised is not None:
             self.error = self._raised
@@ -138,12 +138,7 @@ class UserRun:
         with suppress(AttributeError):  # uvloop, which has a clock of its own
             asyncio.get_running_loop().time = real_clock  # type: ignore[method-assign]
         self._task, self._awaited = asyncio.current_task(), awaited
-        try:
-            return await awaited
-        except asyncio.CancelledError as cancelled:  # a coroutine that waits shows its error only when it is woken
-            earlier = (each for each in causes(cancelled, implied=True) if isinstance(each, Exception))
-            self.handling = self.handling or next(earlier, None)
-            raise
+        return await awaited
 
     def _stack(self) -> list[FrameSummary]:
         """A coroutine that waits is on no thread's stack: its frames are found by following what it awaits."""
@@ -174,6 +169,17 @@ def _chain(awaited: object) -> list[FrameSummary]:
         waiting.append((frame, frame.f_lineno))
         awaited = getattr(awaited, "cr_await", None)
     return traceback.StackSummary.extract(iter(waiting))
+
+
+def _handled_in(awaited: object) -> BaseException | None:
+    """The error that a waiting coroutine is handling, or else one that it awaits.
+
+    No attribute has it, but CPython names it last to the garbage collector. On another Python the report lacks it.
+    """
+    if not inspect.iscoroutine(awaited):
+        return None
+    last = next(reversed(gc.get_referents(awaited)), None)
+    return last if isinstance(last, BaseException) else _handled_in(awaited.cr_await)
 
 
 def _calls_kazoo(top: FrameType, session: int) -> bool:

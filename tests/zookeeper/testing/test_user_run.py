@@ -5,6 +5,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
@@ -90,7 +91,8 @@ def test_a_hang_in_a_finally_shows_the_error_that_led_there(monkeypatch, kind: s
 
     async def close() -> None:
         asyncio.get_running_loop().call_soon(stuck.set)
-        await asyncio.Event().wait()
+        with suppress(asyncio.CancelledError):  # as aiozk does
+            await asyncio.Event().wait()
 
     async def test(hosts: str) -> None:
         try:
