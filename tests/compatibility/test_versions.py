@@ -32,10 +32,15 @@ def marks(python: str, exercise: Path) -> dict:
 
 
 def test_the_lowest_versions_work(tmp_path: Path):
-    """pytest 8 is among them: the grader gives full and partial marks with it, and the fixtures work."""
+    """pytest 8 is among them: the grader gives a solution full marks with it, and the fixtures work."""
     python = environment(tmp_path, "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
     run_short_set(python, {}, "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
     run_tests(python, {}, "-p", "consensus_lab.zookeeper.testing.plugin", "tests/zookeeper/testing/beside_mocks.py")
+
+
+@pytest.mark.soak
+def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(tmp_path: Path):
+    python = environment(tmp_path, "3.12", *map(lowest, requirements()))
     wrong = tmp_path / "work" / "exercise.py"
     wrong.parent.mkdir()
     solution = (REPO / "lessons" / "01_two_phase_commit" / "solution.py").read_text("utf-8")

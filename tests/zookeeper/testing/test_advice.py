@@ -239,6 +239,7 @@ def test_a_connection_is_dropped_once_its_client_can_have_one(zookeeper):
         zookeeper.expire_session(client)
 
 
+@pytest.mark.soak  # it starts three more servers
 def test_an_ensemble_comes_back_as_advised(zookeeper, zookeeper_ensemble):
     with told("use the fixture zookeeper_ensemble", AttributeError):
         _ = zookeeper.followers
