@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.serve.configuration import properties
 from consensus_lab.zookeeper.serve.configuration.config import Config, embedded_config, read_config
 from consensus_lab.zookeeper.serve.configuration.properties import flags, parse_properties
 from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
@@ -274,3 +275,10 @@ def test_without_a_file_it_serves_loopback_from_the_state_folder() -> None:
 
 def test_only_the_properties_of_jvmflags_are_read() -> None:
     assert [(p.key, p.value) for p in flags("-Xmx1g -Da=b -Dc '-Dd=e f'")] == [("a", "b"), ("c", ""), ("d", "e f")]
+
+
+@pytest.mark.parametrize("written", ["C:\\users\\tom\\", r"C:\\users\\tom\\", r"C:\u005cusers\u005ctom\u005c"])
+def test_on_windows_a_path_may_have_single_backslashes(monkeypatch: pytest.MonkeyPatch, written: str) -> None:
+    monkeypatch.setattr(properties, "WINDOWS", True)
+    read = parse_properties(f"dataDir = {written}\r\nclientPort=1\r\n", "zoo.cfg") + flags(r'-Da=C:\t "-Db=C:\a b"')
+    assert [each.value for each in read] == ["C:\\users\\tom\\", "1", r"C:\t", r"C:\a b"]

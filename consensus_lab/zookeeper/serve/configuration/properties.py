@@ -1,6 +1,7 @@
 """Reads Java's .properties syntax (java.util.Properties, load) into keys and values, each with its line number.
 
-This module does not depend on the meaning of any key.
+This module does not depend on the meaning of any key. On Windows, a path with single backslashes stands for itself.
+Java would read escapes in it, and put the data into a folder that nobody has meant.
 """
 
 from __future__ import annotations
@@ -13,11 +14,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.net.platforms import WINDOWS
 
 BLANKS = " \t\f"
 ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 NO_TEXT = re.compile(r"[\0-\x08\x0b\x0e-\x1f\x7f]")
 AROUND = re.compile(r"^(?:[\0- ]|Â\xa0)+|(?:[\0- ]|Â\xa0)+$")
+WINDOWS_PATH = re.compile(r"[\w.]+\s*=\s*(?:[A-Za-z]:|\.\.?)\\(?!\\|u005[cC])")
 HALVES = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 
 
@@ -71,6 +74,8 @@ def logical_lines(text: str) -> Iterator[tuple[int, str]]:
         line = line.lstrip(BLANKS)
         if not line or line[0] in "#!" or line == "\\":
             continue
+        if WINDOWS and WINDOWS_PATH.match(line):
+            line = line.replace("\\", "\\\\")
         while ends_in_continuation(line):
             line = line[:-1] + next(natural, (0, ""))[1].lstrip(BLANKS)
         yield number, line
@@ -126,7 +131,7 @@ def unescape(text: str, where: str) -> str:
 def flags(jvmflags: str) -> list[Property]:
     """Return the ``-Dname=value`` options in $JVMFLAGS. Other JVM options have no effect here and are ignored."""
     try:
-        words = shlex.split(jvmflags)
+        words = shlex.split(jvmflags.replace("\\", "\\\\") if WINDOWS else jvmflags)
     except ValueError as error:
         raise BadInput(f"$JVMFLAGS cannot be read as a command line: {error}") from error
     pairs = (word[2:].partition("=") for word in words if word.startswith("-D"))
