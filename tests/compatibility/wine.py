@@ -27,8 +27,13 @@ PROGRAMS = {"wine": "apt install wine wine64", "micromamba": "it brings the Pyth
 
 def wine(folder: Path, *command: object) -> int:
     """Its input and output are pipes, because Python under Wine cannot use a file of Linux for them."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "TMP", "XDG_"))}
+    kept = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith(("PYTHONDONT", "PYTHONPATH", "TMP", "XDG_"))
+    }
     variables = kept | {"WINEPREFIX": str(folder / "prefix"), "WINEDEBUG": "-all", "LC_ALL": "C.UTF-8"}
+    variables["WINEDLLOVERRIDES"] = "ucrtbase=n,b;winedbg.exe=d"  # Microsoft's own C library; no debugger after a crash
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     with subprocess.Popen(["wine", *map(str, command)], cwd=REPO, env=variables, **pipes) as running:
         while data := running.stdout.read1():

@@ -19,7 +19,7 @@ REQUIRED = {"pyproject.toml", "README.md", "consensus_lab", "lessons", "tests", 
 """The project's owner has fixed these names."""
 ALLOWED = {
     *("ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
-    *("constraints.txt", "Makefile", ".ci", ".gitignore", ".gitattributes"),
+    *("constraints.txt", "Makefile", ".ci", ".github", ".gitignore", ".gitattributes"),
 }
 LONGEST_FILE = 400
 LONGER = {

@@ -12,6 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import count
 from pathlib import Path
@@ -177,6 +178,31 @@ def test_the_fixture_elects_again_and_its_log_has_every_server(zookeeper_ensembl
     assert all(f"server {sid}: " in zookeeper_ensemble.log for sid in (1, 2, 3))
 
 
+@contextmanager
+def writers(hosts: str) -> Iterator[set[str]]:
+    """Three clients create nodes. The set has the names of those that were acknowledged."""
+    acknowledged, over, numbers = set(), threading.Event(), count()
+
+    def write() -> None:
+        with client(hosts) as zk:
+            while not over.wait(0.005):
+                with suppress(KazooException, KazooTimeoutError):
+                    acknowledged.add(zk.create_async(f"/w{next(numbers)}", ALL_BYTES).get(timeout=10)[1:])
+
+    with ThreadPoolExecutor(3) as threads:
+        for _ in range(3):
+            threads.submit(write)
+        try:
+            yield acknowledged
+        finally:
+            over.set()
+
+
+def await_more(acknowledged: set[str]) -> None:
+    enough = len(acknowledged) + 50
+    until(lambda: len(acknowledged) >= enough)
+
+
 @pytest.mark.parametrize(
     ("kind", "options"), [(LocalEnsemble, ()), (LogEnsemble, ("multi-paxos",))], ids=["zab", "log"]
 )
@@ -184,40 +210,23 @@ def test_twenty_rounds_of_kills_under_writers_lose_nothing(tmp_path: Path, kind:
     """Each server is killed in turn, and every fifth round kills all three. Snapshots are frequent."""
     ensemble = kind(tmp_path, 3, options=options, records=False)
     ensemble.settings = (*kind.settings, "snapCount=100")
-    acknowledged, over, numbers = set(), threading.Event(), count()
-
-    def write() -> None:
-        with client(ensemble.connect_string) as zk:
-            while not over.wait(0.005):
-                with suppress(KazooException, KazooTimeoutError):
-                    acknowledged.add(zk.create_async(f"/w{next(numbers)}", ALL_BYTES).get(timeout=10)[1:])
-
-    def await_writes() -> None:
-        enough = len(acknowledged) + 50
-        until(lambda: len(acknowledged) >= enough)
-
     ensemble.prepare()
-    writers = [threading.Thread(target=write, daemon=True) for _ in range(3)]
     try:
-        for each in (ensemble, *writers):
-            each.start()
-        for round in range(1, 21):
-            await_writes()
-            assert not [server.last_line() for server in ensemble.servers.values() if server.has_failed]
-            if round % 5:
-                ensemble.servers[round % 3 + 1].kill()
-                await_writes()
-            else:
-                ensemble.kill()
-            ensemble.start()
-        over.set()
-        for writer in writers:
-            writer.join()
+        ensemble.start()
+        with writers(ensemble.connect_string) as acknowledged:
+            for round in range(1, 21):
+                await_more(acknowledged)
+                assert not [server.last_line() for server in ensemble.servers.values() if server.has_failed]
+                if round % 5:
+                    ensemble.servers[round % 3 + 1].kill()
+                    await_more(acknowledged)
+                else:
+                    ensemble.kill()
+                ensemble.start()
         for server in ensemble.servers.values():
             with client(f"{HOST}:{server.port}") as zk:
                 zk.retry(zk.sync, "/")
                 assert acknowledged <= set(zk.retry(zk.get_children, "/"))
         print(f"{len(acknowledged)} acknowledged writes are on all three servers")
     finally:
-        over.set()
         ensemble.kill()

@@ -1,0 +1,40 @@
+# The quick tests and real servers on the three systems that students have. `.ci/run` is the whole check, on Linux.
+name: Systems
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-latest, macos-latest, ubuntu-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 45
+    env:
+      PYTHONUTF8: "1" # the tests read their own files as UTF-8
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - name: Install
+        run: python -m pip install -c constraints.txt -e ".[test]"
+      - name: Quick tests
+        run: python -m pytest -q -n auto --dist loadfile --timeout 600 -m "not long"
+      - name: Real servers, and the live test of lesson 16
+        if: ${{ !cancelled() }}
+        env:
+          PYTHONUTF8: "0" # as on a student's machine
+        run: >-
+          python -m pytest -v --timeout 900 tests/compatibility/live/servers.py tests/compatibility/live/solutions.py
+          -k "servers.py or 16_ensemble"
