@@ -110,7 +110,7 @@ def grade(
     """
     options = Options(patience, memory, briefly, coverage, only, tests, own, credit is not None, explain)
     if importlib.util.find_spec("pytest") is None:
-        raise GraderFailed(tr("grading needs pytest: python -m pip install 'pytest>=9'"))
+        raise GraderFailed(tr("grading needs pytest: python -m pip install 'pytest>=8,<10'"))
     orders = replace(orders_for(book.lesson), hidden=[str(tests.absolute())] if tests and not own else [])
     orders = replace(orders, strict=strict or credit is not None or bool(orders.hidden), selected=list(selected))
     if credit is not None:

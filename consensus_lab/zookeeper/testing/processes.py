@@ -15,6 +15,7 @@ import sys
 import tempfile
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
+from os import getpid  # bound now: a user's test may mock it
 from pathlib import Path
 
 from consensus_lab.net.platforms.processes import hire_janitor
@@ -41,7 +42,7 @@ class Processes:
 
     def __init__(self, size: int | None, settings: dict[str, str]) -> None:
         self.size, self.settings = size, settings
-        self.owner = os.getpid()
+        self.owner = getpid()
         self.folder = Path(tempfile.mkdtemp(prefix="consensus-lab-zookeeper-")).absolute()
         self.log = self.folder / "log.txt"
         try:
@@ -113,7 +114,7 @@ class Processes:
 
     def close(self) -> None:
         """End all processes, and remove the folder. A forked copy of the test's process leaves them alone."""
-        if self.closed or os.getpid() != self.owner:
+        if self.closed or getpid() != self.owner:
             return
         for child in self.children.values():
             child.kill()
