@@ -36,7 +36,7 @@ def check_examples(page, folder):
                     exec(code.replace("127.0.0.1:2181", address), {})
                 else:
                     asyncio.run(_with_client(code, address))
-            assert printed.getvalue() == output
+            assert printed.getvalue() == output, printed.getvalue()
 
 
 async def _with_client(code, address):

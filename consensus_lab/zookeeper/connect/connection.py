@@ -47,8 +47,8 @@ class Socket(asyncio.Protocol):
         self.transport = cast(asyncio.Transport, transport)
 
     def data_received(self, data: bytes) -> None:
-        try:
-            self._client.send_thread.receive(data, self._client.loop.time())
+        try:  # Windows' usual loop passes a bytearray, and a node's data would be one, too
+            self._client.send_thread.receive(bytes(data), self._client.loop.time())
         except (WrongReply, JuteError):
             self.transport.abort()
 
