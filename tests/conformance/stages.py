@@ -20,6 +20,7 @@ from consensus_lab.net.errors import JournalFailedError, NodeFailedError
 from consensus_lab.net.events import Answered, Connected, Decided, Event, Ran
 from consensus_lab.net.host import Host
 from consensus_lab.net.journal import Journal, recorded
+from consensus_lab.net.platforms.event_loop import plain_loop
 from consensus_lab.net.ports import Ports
 from consensus_lab.net.tcp_bus import Network, TcpBus
 from consensus_lab.sim import Choice, Crash, Recover, Reset, Submit, Sync, World
@@ -185,7 +186,7 @@ class OnTcp(Stage):
         self.disks: dict[str, HeldJournal] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.connected: set[tuple[str, str]] = set()
-        self.runner = asyncio.Runner()
+        self.runner = asyncio.Runner(loop_factory=plain_loop)
         self.changed = asyncio.Event()
         self.runner.run(self._start(*cast.addresses))
 

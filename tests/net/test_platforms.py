@@ -103,5 +103,5 @@ def test_windows_selector_hears_every_socket_beyond_the_limit_of_one_call(monkey
                 await waiting[number]
             return [task.result() for task in waiting]
 
-    heard = event_loop.run_on(lambda: asyncio.SelectorEventLoop(event_loop.WindowsSelector()), echoes())
+    heard = event_loop.run_on(event_loop.WindowsLoop, echoes())
     assert b"".join(heard) == b"01234567"

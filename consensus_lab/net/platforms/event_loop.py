@@ -12,6 +12,7 @@ import os
 import select
 import selectors
 import signal
+import time
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, TypeVar
@@ -57,9 +58,20 @@ def _ready(keys: list[selectors.SelectorKey], timeout: float) -> Ready:
     return [(key, events) for key in keys if (events := read * (key.fd in readable) | write * (key.fd in writable))]
 
 
+class WindowsLoop(asyncio.SelectorEventLoop):
+    """Has a fine clock. Before Python 3.13 the usual one has steps of 16 ms, and timers fire that much too early."""
+
+    def __init__(self) -> None:
+        super().__init__(WindowsSelector())
+        self._clock_resolution = time.get_clock_info("perf_counter").resolution  # private, and needless from 3.13 on
+
+    def time(self) -> float:
+        return time.perf_counter()
+
+
 def plain_loop() -> asyncio.AbstractEventLoop:
     """A new event loop of the standard library."""
-    return asyncio.SelectorEventLoop(WindowsSelector() if WINDOWS else None)
+    return WindowsLoop() if WINDOWS else asyncio.SelectorEventLoop()
 
 
 def fastest_loop() -> asyncio.AbstractEventLoop:
