@@ -41,6 +41,8 @@ HOW_TO_INSTALL = {
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     pluginmanager.register(kinds_of_tests)
+    if os.name == "nt":
+        pluginmanager.import_plugin("tests.on_windows")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
 
 

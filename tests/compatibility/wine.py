@@ -22,6 +22,7 @@ LIVE = (
     *(f"tests/compatibility/live/{name}.py" for name in ("servers", "solutions")),
 )
 FOR_TESTS = ("colorama", "numpy", "psutil", "pytest-timeout", "pytest-xdist", "mkdocs-material", "selenium")
+FOR_WINE = ("cramjam==2.8.1", "cryptography==42.0.5")  # later ones need a library that Wine 8 lacks
 PROGRAMS = {"wine": "apt install wine wine64", "micromamba": "it brings the Python; see conda-forge.org"}
 
 
@@ -57,6 +58,7 @@ def install(folder: Path) -> None:
         pip = [sys.executable, "-m", "pip", "install", "-q", "--no-compile", "--target", packages]
         for_windows = ["--platform", "win_amd64", "--python-version", VERSION, "--only-binary", ":all:"]
         subprocess.run([*pip, *for_windows, "-c", REPO / "constraints.txt", *wanted], check=True)
+        subprocess.run([*pip, *for_windows, "--no-deps", "--upgrade", *FOR_WINE], check=True)
         subprocess.run([*pip, "--no-deps", REPO], check=True)  # for the entry point of the fixtures
         shutil.rmtree(packages / "consensus_lab")
         done.write_text(state)

@@ -1,6 +1,5 @@
 """The site, built once for all tests here, and a browser that can reach nothing but this machine."""
 
-import fcntl
 import functools
 import http.server
 import importlib.util
@@ -35,6 +34,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     if "PYTEST_XDIST_WORKER" in os.environ:  # whoever comes first builds it for all
         target = tmp_path_factory.getbasetemp().parent / "web" / "course"
     target.parent.mkdir(exist_ok=True)
+    fcntl = pytest.importorskip("fcntl")  # the quick tests of this folder run on Windows, too
     with open(target.with_suffix(".lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not target.exists():

@@ -188,7 +188,7 @@ def test_a_crash_while_the_log_is_cut_leaves_files_that_can_be_loaded(
     data = write_files(tmp_path, ZERO, OLD, Zxid(1, 3), (txn(4), txn(5)), Zxid(1, 5), (txn(6),))
     unlink, paths = Path.unlink, list[Path]()
 
-    def delete(path: Path) -> None:
+    def delete(path: Path, missing_ok: bool = False) -> None:
         if len(paths) == deleted:
             raise OSError("the power has failed")
         paths.append(path)
