@@ -30,6 +30,7 @@ LEFT_OUT = {
         test_a_trace_without_its_protocol_says_where_the_file_belongs
         test_a_wrong_value_is_reported_with_its_line_and_the_allowed_values
         test_an_empty_folder_may_have_to_be_declared_new_and_that_counts_once
+        test_an_invalid_command_is_reported_in_a_sentence
         test_an_unusable_store_is_reported
         test_fuzz_finds_a_mistake_that_needs_a_first_message_twice
         test_invalid_input_gets_a_sentence_and_exit_code_2

@@ -179,19 +179,31 @@ def test_the_fixture_elects_again_and_its_log_has_every_server(zookeeper_ensembl
 
 
 @contextmanager
-def writers(hosts: str) -> Iterator[set[str]]:
+def started(kind: type, folder: Path, options: tuple[str, ...]) -> Iterator[LocalEnsemble]:
+    """Three servers on new ports: on a busy machine, wineserver 8 may keep the ports of a killed process open."""
+    ensemble = kind(folder, 3, options=options, records=False)
+    ensemble.settings = (*kind.settings, "snapCount=100")
+    ensemble.prepare()
+    try:
+        ensemble.start()
+        yield ensemble
+    finally:
+        ensemble.kill()
+
+
+@contextmanager
+def writers(hosts: str, round: int) -> Iterator[set[str]]:
     """Three clients create nodes. The set has the names of those that were acknowledged."""
     acknowledged, over, numbers = set(), threading.Event(), count()
 
-    def write() -> None:
-        with client(hosts) as zk:
-            while not over.wait(0.005):
-                with suppress(KazooException, KazooTimeoutError):
-                    acknowledged.add(zk.create_async(f"/w{next(numbers)}", ALL_BYTES).get(timeout=10)[1:])
+    def write(zk: KazooClient) -> None:
+        while not over.wait(0.005):
+            with suppress(KazooException, KazooTimeoutError):
+                acknowledged.add(zk.create_async(f"/{round}-{next(numbers)}", ALL_BYTES).get(timeout=1)[1:])
 
-    with ThreadPoolExecutor(3) as threads:
-        for _ in range(3):
-            threads.submit(write)
+    with ExitStack() as clients, ThreadPoolExecutor(3) as threads:
+        for zk in [clients.enter_context(client(hosts)) for _ in range(3)]:
+            threads.submit(write, zk)
         try:
             yield acknowledged
         finally:
@@ -207,26 +219,19 @@ def await_more(acknowledged: set[str]) -> None:
     ("kind", "options"), [(LocalEnsemble, ()), (LogEnsemble, ("multi-paxos",))], ids=["zab", "log"]
 )
 def test_twenty_rounds_of_kills_under_writers_lose_nothing(tmp_path: Path, kind: type, options: tuple[str, ...]):
-    """Each server is killed in turn, and every fifth round kills all three. Snapshots are frequent."""
-    ensemble = kind(tmp_path, 3, options=options, records=False)
-    ensemble.settings = (*kind.settings, "snapCount=100")
-    ensemble.prepare()
-    try:
-        ensemble.start()
-        with writers(ensemble.connect_string) as acknowledged:
-            for round in range(1, 21):
-                await_more(acknowledged)
-                assert not [server.last_line() for server in ensemble.servers.values() if server.has_failed]
-                if round % 5:
-                    ensemble.servers[round % 3 + 1].kill()
-                    await_more(acknowledged)
-                else:
-                    ensemble.kill()
-                ensemble.start()
+    """Each round kills one server, and after more writes the two others. Snapshots are frequent."""
+    acknowledged = set()
+    for round in range(20):
+        with started(kind, tmp_path, options) as ensemble, writers(ensemble.connect_string, round) as written:
+            await_more(written)
+            ensemble.servers[round % 3 + 1].kill()
+            await_more(written)
+            assert not [server.last_line() for server in ensemble.servers.values() if server.has_failed]
+            ensemble.kill()
+        acknowledged |= written
+    with started(kind, tmp_path, options) as ensemble:
         for server in ensemble.servers.values():
             with client(f"{HOST}:{server.port}") as zk:
                 zk.retry(zk.sync, "/")
                 assert acknowledged <= set(zk.retry(zk.get_children, "/"))
-        print(f"{len(acknowledged)} acknowledged writes are on all three servers")
-    finally:
-        ensemble.kill()
+    print(f"{len(acknowledged)} acknowledged writes are on all three servers")
