@@ -21,6 +21,7 @@ LEFT_OUT = {
         test_a_batch_costs_one_write_and_one_fsync
         test_creating_a_journal_makes_its_directory_entry_durable_too
         test_records_of_a_dead_process_are_synced_before_they_are_used
+        test_the_result_for_github_fits_into_an_environment_variable
         test_what_is_read_is_made_durable_first
     """,
     "it expects a path with slashes, or an error in the words of Unix": """

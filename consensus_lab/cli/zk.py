@@ -134,6 +134,7 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
     from consensus_lab.zookeeper.connect import NoServer
     from consensus_lab.zookeeper.serve.errors import StoreError
     from consensus_lab.zookeeper.serve.security.client_login import client_settings, sasl_options, tls_context
+    from consensus_lab.zookeeper.shell.reading import script_lines
     from consensus_lab.zookeeper.shell.shell import Shell, history_file
 
     try:
@@ -146,7 +147,7 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
                 opened.interact(history_file(os.environ))
                 return
             else:
-                opened.script(sys.stdin)
+                opened.script(script_lines(sys.stdin.buffer, sys.stdin.encoding))
             if opened.failed:
                 sys.exit(ExitCode.FAILED)
     except NoServer as error:
@@ -218,9 +219,10 @@ def explain(files: tuple[Path, ...], with_bytes: bool) -> None:
     TCP Stream" and save it as raw. To explain answers in full, name the file with the requests before them.
     """
     from consensus_lab.zookeeper.serve.explained import explain as read_aloud
+    from consensus_lab.zookeeper.serve.storage.data_dir import LOCK
 
     asked: dict[int, Any] = {}
-    for file in files:
+    for file in [each for each in files if each.name != LOCK] or files:  # `version-2/*` names it, too
         if len(files) > 1:
             click.secho(f"{file}", bold=True)
         for piece in read_aloud(file, asked):
@@ -326,9 +328,8 @@ def ensemble(
     clients   sessions, expire SESSION, drop, lose set /counter
     time      advance 60
     """
-    import asyncio
-
     from consensus_lab.kernel.bad_input import BadInput
+    from consensus_lab.net.platforms.event_loop import plain_loop, run_on
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
     from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, play
@@ -345,11 +346,11 @@ def ensemble(
         started = kind(folder, size, observers, port, options, click.echo)
         started.records, started.is_temporary = not no_record, data is None
         started.prepare()
-        click.echo(f"connect to  {started.connect_string}\nlogs        {started.folder}/server*/log.txt")
+        click.echo(f"connect to  {started.connect_string}\nlogs        {folder / 'server*' / 'log.txt'}")
         if started.records:
             click.echo(f"watch       consensus-lab play --attach{'' if data is None else f' {shell_word(data)}'}")
         click.echo("type        kill leader, partition 1, sessions, or help for all words\n")
-        asyncio.run(play(started, _prompt_of(started)))
+        run_on(plain_loop, play(started, _prompt_of(started)))
         if trace is not None:
             merge_into(trace, [server.recording for server in started.servers.values()])
 

@@ -247,7 +247,7 @@ class Standalone:
             self.metrics_port = await page.start(self.settings.metrics_address, self.settings.metrics_port)
             LOG.info("metrics: http://%s:%d/metrics", self.settings.metrics_address, self.metrics_port)
         else:
-            LOG.info("metrics: available from the word mntr and the admin server")
+            LOG.info("metrics: available from the word mntr and the admin server, if these are enabled")
 
     async def _start_admin_server(self, settings: Settings) -> None:
         from consensus_lab.zookeeper.serve.monitoring.admin import AdminServer  # without it a server starts sooner

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shlex
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
+from concurrent.futures import wait
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TextIO, TypeVar
@@ -23,6 +23,7 @@ from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.options import parsed
 from consensus_lab.zookeeper.shell import commands, drawing, rights, text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
+from consensus_lab.zookeeper.shell.reading import words_of
 
 T = TypeVar("T")
 
@@ -122,6 +123,8 @@ class Shell:
         """Run a coroutine on the client's event loop, and return its result. Ctrl-C cancels it."""
         running = asyncio.run_coroutine_threadsafe(what, self._loop)
         try:
+            while not running.done():
+                wait([running], timeout=0.2)  # on Windows, Ctrl-C does not interrupt a wait
             return running.result()
         except KeyboardInterrupt:
             running.cancel()
@@ -152,7 +155,7 @@ class Shell:
             return
         self.history.append(line.strip())
         try:
-            name, *words = shlex.split(line)
+            name, *words = words_of(line)
             own = getattr(self, f"_do_{name}", None)
             if own is not None:
                 own(*words[:1])

@@ -1,0 +1,33 @@
+"""A script means the same however it was saved, and a line has the words that a POSIX shell finds in it."""
+
+import shlex
+from io import BytesIO
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.zookeeper.shell.reading import script_lines, words_of
+
+
+@pytest.mark.parametrize("saved", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+def test_a_script_from_windows_is_read_as_it_was_written(saved: str):
+    lines = script_lines(BytesIO("create /a grüß€\r\nls /".encode(saved)), "cp1252")
+    assert [words_of(line) for line in lines] == [["create", "/a", "grüß€"], ["ls", "/"]]
+
+
+def test_a_line_in_an_unknown_encoding_is_named():
+    with pytest.raises(BadInput, match="line 2 of the script is not UTF-8"):
+        list(script_lines(BytesIO(b"ls /\ncreate /\xfc\n"), "utf-8"))
+
+
+@given(st.text("xyü# \t'\"\\"))
+def test_words_are_those_of_shlex(line: str):
+    def outcome(split):
+        try:
+            return split(line)
+        except ValueError as error:
+            return str(error)
+
+    assert outcome(words_of) == outcome(shlex.split)
