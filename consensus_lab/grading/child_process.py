@@ -26,6 +26,7 @@ from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.lessons import PACKAGE
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import end_group, start_group
+from consensus_lab.scenarios.user_files import read_at_most
 
 SILENCE = 600.0
 """Seconds without news from the tests after which they are given up. Only on an extremely busy machine is that long."""
@@ -158,8 +159,7 @@ def ended(process: Running, log: Path, on_news: Callable[[], None], deadline: fl
 def _read(file: Path) -> bytes:
     """The start of a file that a submission may have deleted, or filled without end."""
     try:
-        with file.open("rb") as opened:
-            return opened.read(MOST_BYTES)
+        return read_at_most(file, MOST_BYTES)
     except OSError:
         return b""
 

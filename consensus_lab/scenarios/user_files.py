@@ -26,11 +26,19 @@ class BadCast(BadInput):
     """Words that cast no protocol: an unknown parameter, or a value it does not take."""
 
 
+def read_at_most(path: Path, size: int) -> bytes:
+    """The start of a file. One `read(size)` would ask the system for that much memory, however short the file is."""
+    data = bytearray()
+    with path.open("rb") as file:
+        while piece := file.read(min(size - len(data), 1 << 16)):
+            data += piece
+    return bytes(data)
+
+
 def read_text(path: Path, errors: str = "strict") -> str:
     """The text of a file. Raises BadInput, with its name, if it cannot be read, is too long, or is no text."""
     try:
-        with path.open("rb") as file:
-            data = file.read(MOST_CHARACTERS + 1)
+        data = read_at_most(path, MOST_CHARACTERS + 1)
     except OSError as error:
         raise BadInput(f"cannot read {path}: {error.strerror}") from None
     if len(data) > MOST_CHARACTERS:
