@@ -87,7 +87,7 @@ def _loaded_cast(target: str, words: str, file: str, files: tuple[tuple[str, str
         for name, text in files:
             place = Path(folder, name)
             place.parent.mkdir(parents=True, exist_ok=True)
-            place.write_text(text, encoding="utf-8")
+            place.write_text(text, encoding="utf-8", newline="")
         copy = str(Path(folder, file))
         name = target.rpartition(":")[2] if ".py:" in target else ""
         return LoadedCast(cast_of(f"{copy}:{name}" if name else copy, read_parameters(words)), copy)
@@ -190,9 +190,9 @@ def grade_submission(common: Row, submission: Item) -> Tally:
         file, tests = Path(folder) / "exercise.py", None
         if "tests" in common:
             tests = Path(closed) / "hidden_tests.py"
-            tests.write_text(common["tests"], encoding="utf-8")
+            tests.write_text(common["tests"], encoding="utf-8", newline="")
         for name, text in {**submission.get("beside", {}), file.name: submission["text"]}.items():
-            file.with_name(name).write_text(text, encoding="utf-8")
+            file.with_name(name).write_text(text, encoding="utf-8", newline="")
         row = {"student": submission["student"], "file": submission["file"], "timestamp": submission["timestamp"]}
         try:
             book, memory = open_workbook(str(file)), common.get("memory", MEMORY)
