@@ -24,6 +24,13 @@ from tests.zookeeper.connect.every_recipe import PATH, USES, WAITS, settled, wai
 from tests.zookeeper.connect.stories import Stage, without_server
 
 
+@pytest.fixture
+def calls(amount: Callable[..., int], monkeypatch: pytest.MonkeyPatch) -> int:
+    """So many calls may take longer than a story should, so only pytest's limit for a test holds."""
+    monkeypatch.setattr("tests.zookeeper.connect.stories.PATIENCE", None)
+    return amount(5, soak=10_000)
+
+
 def held_by(zk: Client, *others: object) -> int:
     """The bytes of all that these objects refer to. Unlike a count of the process, no other test changes it."""
     shared = (type, ModuleType, CodeType, BuiltinFunctionType, asyncio.AbstractEventLoop, type(zk.logger))
@@ -60,8 +67,8 @@ async def leaves_nothing(stage: Stage, zk: Client, call: Callable[[], Any], call
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", USES)
-def test_calls_that_return_at_once(stage: Stage, amount: Callable[..., int], name: str) -> None:
-    stage.play(lambda zk: leaves_nothing(stage, zk, USES[name](zk), amount(5, soak=10_000), f"{name} returns"))
+def test_calls_that_return_at_once(stage: Stage, calls: int, name: str) -> None:
+    stage.play(lambda zk: leaves_nothing(stage, zk, USES[name](zk), calls, f"{name} returns"))
 
 
 async def cancelled(zk: Client, wait: Any) -> None:
@@ -80,11 +87,11 @@ async def timed_out(zk: Client, wait: Any) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("end", [cancelled, timed_out])
 @pytest.mark.parametrize("name", WAITS)
-def test_waits_that_are_ended(stage: Stage, amount: Callable[..., int], name: str, end: Any) -> None:
+def test_waits_that_are_ended(stage: Stage, calls: int, name: str, end: Any) -> None:
     async def story(zk: Client) -> None:
         wait = await WAITS[name](zk, stage.other, PATH)
         await cancelled(zk, wait)  # this creates the recipe's path
-        await leaves_nothing(stage, zk, partial(end, zk, wait), amount(5, soak=10_000), f"{name} {end.__name__}")
+        await leaves_nothing(stage, zk, partial(end, zk, wait), calls, f"{name} {end.__name__}")
 
     stage.play(story)
 
