@@ -7,10 +7,8 @@ from __future__ import annotations
 
 import dis
 import inspect
-import sysconfig
 import traceback
 from collections.abc import Iterable
-from functools import cache
 from traceback import FrameSummary
 from types import CodeType, FunctionType
 from typing import Any
@@ -44,11 +42,11 @@ def describe_failure(process: Process, rule: str, happening: str, error: BaseExc
     return f"rule {rule} raised {what}{where}{_suspects(process, frame)}"
 
 
-@cache
 def is_users_file(file: str) -> bool:
     """Whether code is neither ours, nor Python's, nor that of another installed package."""
-    ours = __file__.rpartition("kernel")[0]
-    return not file.startswith((ours, *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")), "<"))
+    ours, pythons = __file__.rpartition("kernel")[0], traceback.__file__.rpartition("traceback")[0]  # it may be a zip
+    is_installed = "site-packages" in file or "dist-packages" in file or file.endswith((".so", ".pyd"))
+    return not is_installed and not file.startswith((ours, pythons, "<"))
 
 
 def last_own_line(error: BaseException, files: set[str]) -> FrameSummary | None:
