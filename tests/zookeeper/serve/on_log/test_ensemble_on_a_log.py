@@ -142,7 +142,7 @@ def test_the_servers_end_when_the_command_is_killed_also_a_paused_one(tmp_path: 
         finally:
             typed.limit.cancel()
             typed.process.kill()
-    assert len(servers) == 2
+    assert len(servers) == 3  # the third is the janitor, which must end, too
     until(lambda: time.sleep(0.05) or not any(map(runs, servers)))
 
 
