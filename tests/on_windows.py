@@ -38,7 +38,10 @@ LEFT_OUT = {
         test_the_stories_beside_it_are_listed
         test_unusable_names_and_files_are_refused_before_the_run
     """,
-    "nothing interrupts a rule that sleeps": "test_a_rule_that_waited_before_is_not_waited_for_as_long_again",
+    "nothing interrupts a rule that sleeps": """
+        test_a_rule_that_waited_before_is_not_waited_for_as_long_again
+        test_code_that_waits_is_stopped_though_it_uses_no_processor_time
+    """,
     "it needs a finer clock": "test_searches_in_a_row_share_the_seconds_of_one_budget",
 }
 """By the reason: files below tests/, and names of single tests."""

@@ -24,5 +24,5 @@ def test_the_solution_gets_all_points(tmp_path: Path, lesson: str):
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, errors="replace", check=False)
     assert (done.returncode, done.stderr) == (0, ""), done.stdout
     report = json.loads((tmp_path / "report.json").read_bytes())
-    assert report["score"] == report["max_score"] > 0
+    assert report["score"] >= report["max_score"] > 0  # two projects have extra credit
     assert [reason for reason in report["left_out"] if "Apache" not in reason] == []
