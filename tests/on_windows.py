@@ -32,6 +32,7 @@ LEFT_OUT = {
         test_a_wrong_value_is_reported_with_its_line_and_the_allowed_values
         test_an_empty_folder_may_have_to_be_declared_new_and_that_counts_once
         test_an_invalid_command_is_reported_in_a_sentence
+        test_an_unreadable_file_is_refused_with_the_reason
         test_an_unusable_store_is_reported
         test_fuzz_finds_a_mistake_that_needs_a_first_message_twice
         test_invalid_input_gets_a_sentence_and_exit_code_2
@@ -42,6 +43,7 @@ LEFT_OUT = {
         test_a_rule_that_waited_before_is_not_waited_for_as_long_again
         test_code_that_waits_is_stopped_though_it_uses_no_processor_time
     """,
+    "it needs a file name that Windows forbids": "test_a_class_in_a_folder_of_any_name_is_found_again",
     "it needs a finer clock": "test_searches_in_a_row_share_the_seconds_of_one_budget",
 }
 """By the reason: files below tests/, and names of single tests."""
