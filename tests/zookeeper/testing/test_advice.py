@@ -263,6 +263,26 @@ def test_an_ensemble_comes_back_as_advised(zookeeper, zookeeper_ensemble):
     assert len(three.followers) == 2
 
 
+def test_the_advised_timeout_outlasts_an_absence_that_ends_a_shorter_session(zookeeper):
+    async def absent():
+        async with connect(zookeeper.hosts, timeout=30) as short, connect(zookeeper.hosts, timeout=60) as advised:
+            ids = [zk.client_id[0] for zk in (short, advised)]
+            zookeeper.cut_off()
+            zookeeper.advance_time(40)
+            assert [session.id for session in zookeeper.sessions] == ids[1:]
+            zookeeper.heal()
+
+    asyncio.run(absent())
+
+
+@pytest.mark.soak  # it starts two more servers
+def test_an_ensemble_starts_as_advised():
+    with told("ensemble(size=2)", (TypeError, ValueError)):
+        server(size=2)
+    with ensemble(size=2) as two:
+        assert len(two.followers) == 1
+
+
 def test_settings_are_written_as_advised(zookeeper):
     with told('tickTime=500, or {"jute.maxbuffer": 4_000_000}', TypeError):
         server("tickTime=500")
