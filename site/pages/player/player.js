@@ -15,7 +15,7 @@
   class TracePlayer extends HTMLElement {
     connectedCallback() {
       if (this.ready) return; // moved, not made
-      this.ready = new Promise((resolve) => lab.whenNear(this, resolve)).then(() => this.open());
+      this.ready = new Promise((resolve) => (this.given ? resolve() : lab.whenNear(this, resolve))).then(() => this.open());
       this.ready.catch((error) => { this.figure.classList.add("story-still"); console.error(error); }); // the picture stays
     }
 
@@ -36,15 +36,15 @@
 
     async open() {
       const { story, file, rounds, held } = this.dataset;
-      const [data, deck] = await Promise.all([lab.fetchStory(story, file), lab.fetchRounds(story, rounds)]);
+      const [data, deck] = this.given || await Promise.all([lab.fetchStory(story, file), lab.fetchRounds(story, rounds)]);
       const asked = deck.rounds.findIndex((round) => round.question); // the cover shows nothing that comes after a question
       const round = asked < 0 ? deck.decisive : Math.min(asked, deck.decisive);
       Object.assign(this, { deck, round, position: deck.rounds[round].cursor, view: "board", cover: true });
-      this.story = new lab.Story({ ...this.retold(data), held });
+      this.story = new lab.Story({ ...(this.given ? data : this.retold(data)), held });
       this.build();
       this.addEventListener("keydown", (event) => this.key(event));
       new ResizeObserver(() => this.resized()).observe(this);
-      this.laboratory = new lab.Laboratory(this);
+      if (story) this.laboratory = new lab.Laboratory(this);
       this.draw();
     }
 
@@ -155,7 +155,7 @@
       this.stop();
       if (action === "view") return this.switchTo(this.onBoard ? "steps" : "board");
       if (this.cover) return this.move(action === "last" ? this.end : 0);
-      if (action === "step" && this.place === this.end && this.laboratory.branch) return this.laboratory.choose(null);
+      if (action === "step" && this.place === this.end && this.laboratory?.branch) return this.laboratory.choose(null);
       const next = this.onBoard ? this.round + 1 : Math.min(this.story.nextNews(this.position), this.question.next(this.position));
       this.move({ first: 0, back: this.place - 1, step: this.place + 1, next, last: this.end }[action]);
     }
@@ -269,7 +269,7 @@
       name(this.buttons.step, onBoard && !cover ? lab.tr("Next round") : this.onward.textContent);
       for (const name of ["first", "back"]) this.buttons[name].setAttribute("aria-disabled", cover || place === 0);
       const over = !cover && place === end; // a figure that was taken over goes on by itself
-      for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.laboratory.branch));
+      for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.laboratory?.branch));
     }
   }
 
@@ -290,6 +290,22 @@
     return made;
   }
 
-  Object.assign(lab, { renew, focusable });
+  // Shows a run that is no figure of the page, in place of all that `holder` holds, and promises its player.
+  // `data` comes from scenarios/export.py and `deck` from board/svg/export.py. It opens at the round of `step`, or at its end.
+  async function showRun(holder, { data, deck, step = data.frames.length, title = "", summary = "" }) {
+    const figure = lab.element("figure", "story"), caption = lab.element("figcaption"), heading = lab.element("h6", "", title);
+    const rounds = deck.rounds.map((round) => ({ ...round, question: null }));
+    const player = Object.assign(document.createElement("trace-player"), { given: [data, { ...deck, rounds }] });
+    heading.setAttribute("role", "presentation");
+    caption.append(heading, " ", lab.element("span", "story-summary", summary));
+    if (!title) caption.style.display = "none";
+    figure.append(caption, player);
+    holder.replaceChildren(figure);
+    await player.ready;
+    player.go(step);
+    return player;
+  }
+
+  Object.assign(lab, { renew, focusable, showRun });
   if (!customElements.get("trace-player")) customElements.define("trace-player", TracePlayer);
 })(window.ConsensusLab = window.ConsensusLab || {});
