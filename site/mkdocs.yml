@@ -28,11 +28,12 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/shell.css]
+extra_css: [figures/board.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
   - player/access.js
+  - player/lesson/storage.js
   - player/course.js
   - player/slides.js
   - player/story.js
@@ -45,15 +46,22 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/python.js
   - player/menu.js
   - player/question.js
+  - player/code.js
   - player/editor.js
   - player/schedules.js
   - player/handles.js
+  - player/actions.js
   - player/panel.js
   - player/laboratory.js
+  - player/legend.js
   - player/player.js
   - player/links.js
+  - player/playground.js
   - player/home.js
   - player/shell.js
+  - player/offline-copy.js
+  - player/offline.js
+  - player/lesson/entry.js
 markdown_extensions:
   - admonition
   - attr_list
@@ -125,6 +133,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - Inside the server: zookeeper-inside.md
           - LESSON server
           - Disk and start-up: disk.md
+  - Playground: playground.md
   - Further:
       - One fault, every protocol: contrast.md
       - Linearizability: linearizability.md
@@ -134,6 +143,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
   - Reference:
       - Commands: commands.md
       - The screen: screen.md
+      - Lessons in the browser: in-the-browser.md
       - Running a server: zookeeper.md
       - Running an ensemble: ensemble.md
       - The client's API: client-api.md

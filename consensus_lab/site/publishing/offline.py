@@ -1,0 +1,28 @@
+"""The list of a build's files, from which `player/offline.js` makes the reader's offline copy."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from pathlib import Path
+
+LIST = "offline.json"
+FORMAT = 1
+"""The script of an older build reads this list when it updates itself, so a later format needs a file of its own."""
+NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", LIST)
+"""No page asks for these, and hosts treat them in their own ways: they hide them, convert them, or answer with 404."""
+
+
+def list_files(site: Path) -> None:
+    """Write the checksum and the size of each file. The checksum of the whole list names the build."""
+    files = {
+        path.relative_to(site).as_posix(): (_checksum(path.read_bytes()), path.stat().st_size)
+        for path in sorted(site.rglob("*"))
+        if path.is_file() and not any(map(path.match, NOT_FOR_READERS))
+    }
+    listed = {"format": FORMAT, "build": _checksum(json.dumps(files).encode()), "files": files}
+    (site / LIST).write_text(json.dumps(listed, separators=(",", ":")), encoding="utf-8")
+
+
+def _checksum(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()[:16]

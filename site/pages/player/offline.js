@@ -1,0 +1,100 @@
+// The button "Keep offline", at the foot of each page and in each element with the attribute data-keep-offline; and the
+// notice that a new build has arrived.
+(function (lab) {
+  "use strict";
+
+  const copy = lab.offlineCopy;
+  const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
+  const places = [];
+  let busy = false;
+
+  function show(state, sentence, label, action) {
+    for (const { place, status, button, bar } of places) {
+      place.dataset.keepOffline = state;
+      status.textContent = sentence;
+      bar.hidden = state !== "saving";
+      Object.assign(button, { textContent: label, onclick: action });
+      button.setAttribute("aria-disabled", !action); // a disabled button would lose the keyboard's focus
+    }
+  }
+
+  async function showState(problem = "") {
+    const state = await copy.state().catch(() => "none");
+    if (state === "none" || state === "begun") return show(state, problem, lab.tr("Keep offline"), begin);
+    show(state, problem || lab.tr("The whole course works offline in this browser."), lab.tr("Remove the offline copy"), () => copy.remove().then(() => showState()));
+    if (state === "newer") offerNewer();
+  }
+
+  function offerNewer() {
+    if (document.querySelector(".new-build")) return;
+    const notice = element("aside", { className: "new-build", textContent: lab.tr("A new version of the course is ready. Your work on the lessons stays.") });
+    notice.setAttribute("aria-label", lab.tr("A new version"));
+    notice.append(
+      element("button", { type: "button", textContent: lab.tr("Load it"), onclick: copy.useNewer }),
+      element("button", { type: "button", textContent: lab.tr("Later"), onclick: () => notice.remove() }));
+    document.body.append(notice);
+  }
+
+  function reason(error) {
+    if (!isSecureContext) return lab.tr("A browser keeps a site offline only if its address begins with https.");
+    if (!navigator.serviceWorker || ["SecurityError", "NotSupportedError"].includes(error.name))
+      return lab.tr("This browser does not let the site store anything. Is this a private window?");
+    if (error.name === "QuotaExceededError") return lab.tr("The browser has no room for the course. Free some disk space, and try again.");
+    if (error.name === "BuildChanged") return lab.tr("The site is being updated. Try again in a few minutes.");
+    if (error.name === "FileMissing") return lab.tr("The server lacks a file of the course ({file}).", { file: error.message });
+    return lab.tr("The download was interrupted. It goes on where it stopped when you try again.");
+  }
+
+  function progress(done, total) {
+    if (!busy) show("saving", lab.tr("Saving the course ({size} MB) …", { size: Math.ceil(total / 1e6) }), lab.tr("Keep offline"), null);
+    busy = true;
+    for (const { bar } of places) bar.value = done / total;
+  }
+
+  // `asked`: by a click. Otherwise a missing network is no news: that is what the copy is for.
+  async function keep(asked) {
+    let problem = "";
+    try {
+      await copy.keep(progress);
+    } catch (error) {
+      if (asked || error.name !== "TypeError") problem = reason(error);
+    }
+    busy = false;
+    await showState(problem);
+  }
+
+  function begin() {
+    navigator.storage?.persist?.().catch(() => {});
+    show("saving", "", lab.tr("Keep offline"), null);
+    return keep(true);
+  }
+
+  async function start() {
+    const foot = element("div");
+    foot.dataset.keepOffline = "";
+    document.querySelector(".md-footer-meta__inner")?.append(foot);
+    for (const place of document.querySelectorAll("[data-keep-offline]")) {
+      const parts = { button: element("button", { type: "button" }), status: element("span"), bar: element("progress") };
+      parts.status.setAttribute("role", "status");
+      parts.bar.setAttribute("aria-label", lab.tr("Keep offline"));
+      place.replaceChildren(...Object.values(parts));
+      places.push({ place, ...parts });
+    }
+    show("", "", lab.tr("Keep offline"), begin);
+    await showState();
+    if (await copy.state().catch(() => "none") !== "none") await keep(false);
+  }
+
+  // When another build takes over, every open page loads again, so that none runs its old scripts on new files.
+  function followBuild(workers) {
+    let served = workers?.controller?.scriptURL;
+    workers?.addEventListener("controllerchange", () => {
+      if (served && workers.controller && served !== workers.controller.scriptURL) location.reload();
+      served = workers.controller?.scriptURL;
+    });
+  }
+
+  if (location.protocol === "file:") return; // such pages are offline already
+  addEventListener("DOMContentLoaded", start);
+  followBuild(navigator.serviceWorker);
+})(window.ConsensusLab = window.ConsensusLab || {});

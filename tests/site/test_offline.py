@@ -1,0 +1,158 @@
+"""The offline copy, on a small site with the real scripts, and on the whole course."""
+
+import shutil
+import threading
+from contextlib import contextmanager
+
+import pytest
+from selenium.common.exceptions import JavascriptException
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import WebDriverWait
+
+from consensus_lab.site.publishing.local import SiteServer
+from consensus_lab.site.publishing.offline import list_files
+from consensus_lab.site.sources import SOURCES
+from tests.patience import PATIENCE
+from tests.site.conftest import drain, look
+
+pytestmark = pytest.mark.long
+SCRIPTS = ("player/words.js", "player/offline-copy.js", "player/offline.js")
+
+
+@contextmanager
+def serving(folder, port=0):
+    with SiteServer(folder, port) as server:
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,))
+        thread.start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+def publish(folder, version):
+    shutil.rmtree(folder, ignore_errors=True)
+    (folder / "player").mkdir(parents=True)
+    for name in (*SCRIPTS, "service-worker.js"):
+        shutil.copy(SOURCES / "pages" / name, folder / name)
+    scripts = "".join(f'<script src="{name}"></script>' for name in (*SCRIPTS, "version.js"))
+    for page in ("index", "chapter"):
+        text = f'<!doctype html><meta charset="utf-8"><title>{page} {version}</title><p data-keep-offline></p>{scripts}'
+        (folder / f"{page}.html").write_text(text)
+    (folder / "version.js").write_text(f"document.title += ' {version}'")
+    (folder / f"only in {version}.txt").write_text(version)
+    list_files(folder)
+
+
+class Reader:
+    def __init__(self, browser):
+        self.browser = browser
+        self.origins = set()
+
+    def open(self, server, page):
+        self.origins.add(server.address.rstrip("/"))
+        self.browser.get(server.address + page)
+        return self.browser.title
+
+    def until(self, expression, patience=PATIENCE):
+        waiting = WebDriverWait(self.browser, patience, 0.05, [JavascriptException])
+        return waiting.until(lambda _: self.browser.execute_script(f"return {expression}"))
+
+    def state(self, *wanted, **patience):
+        place = "document.querySelector('[data-keep-offline]')"
+        return self.until(f"{list(wanted)}.includes({place}.dataset.keepOffline) && {place}.textContent", **patience)
+
+    def keep(self):
+        self.state("none", "begun")
+        self.click("[data-keep-offline] button")
+        return self.state("none", "begun", "kept", patience=5 * PATIENCE)
+
+    def click(self, selector):
+        button = self.browser.find_element(By.CSS_SELECTOR, selector)
+        self.browser.execute_script("arguments[0].scrollIntoView({block: 'center'})", button)
+        button.click()
+
+    def fetch(self, file):
+        return self.browser.execute_script("return fetch(arguments[0]).then(got => got.text(), () => null)", file)
+
+
+@pytest.fixture
+def reader(chromium):
+    """Its console may complain, because the server goes away."""
+    look(chromium)
+    yield (made := Reader(chromium))
+    chromium.get("about:blank")
+    for origin in made.origins:
+        chromium.execute_cdp_cmd("Storage.clearDataForOrigin", {"origin": origin, "storageTypes": "all"})
+    drain(chromium)
+
+
+def test_after_one_click_pages_open_that_were_never_visited(reader, tmp_path):
+    publish(tmp_path / "course", "one")
+    with serving(tmp_path) as server:
+        reader.open(server, "course/index.html")
+        assert "works offline" in reader.keep()
+    for page, title in (("chapter.html?h=paxos#part", "chapter"), ("chapter", "chapter"), ("", "index")):
+        assert reader.open(server, f"course/{page}") == f"{title} one one"
+    assert reader.fetch("only in one.txt") == "one"
+    reader.state("kept")
+    reader.click("button")
+    reader.state("none")
+    assert reader.fetch("only in one.txt") is None
+
+
+def test_a_new_build_replaces_the_old_one_whole_and_leaves_another_course_alone(reader, tmp_path):
+    with serving(tmp_path) as server:
+        for folder in ("other", "course"):
+            publish(tmp_path / folder, "one")
+            reader.open(server, f"{folder}/")
+            reader.keep()
+        publish(tmp_path / "course", "two")
+        (tmp_path / "course/player/words.js").unlink()  # what has not changed is not downloaded again
+        assert reader.open(server, "course/chapter.html") == "chapter one one"
+        reader.state("newer")
+        assert "one" in reader.fetch("version.js")
+    reader.click(".new-build button")
+    reader.until("document.title === 'chapter two two'")
+    assert (reader.fetch("only in one.txt"), reader.fetch("only in two.txt")) == (None, "two")
+    assert len(reader.until("caches.keys()")) == 2
+    assert reader.open(server, "other/") == "index one one"
+
+
+def test_half_a_new_build_leaves_the_old_copy_in_use(reader, tmp_path):
+    publish(tmp_path, "one")
+    with serving(tmp_path) as server:
+        reader.open(server, "")
+        reader.keep()
+        publish(tmp_path, "two")
+        (tmp_path / "version.js").write_text("document.title += ' one'")
+        reader.open(server, "chapter.html")
+        reader.until("document.body.textContent.includes('is being updated')")
+    assert reader.open(server, "") == "index one one"
+
+
+def test_a_copy_that_lacks_a_file_says_so_and_is_finished_at_the_next_visit(reader, tmp_path):
+    publish(tmp_path, "one")
+    (tmp_path / "only in one.txt").unlink()
+    with serving(tmp_path) as server:
+        reader.open(server, "")
+        assert "lacks a file of the course (only in one.txt: 404)" in reader.keep()
+        publish(tmp_path, "one")
+        reader.open(server, "chapter.html")
+        reader.state("kept")
+    assert reader.fetch("only in one.txt") == "one"
+
+
+def test_a_full_storage_is_reported_and_given_back(reader, tmp_path):
+    publish(tmp_path, "one")
+    (tmp_path / "large.txt").write_bytes(bytes(2_000_000))
+    list_files(tmp_path)
+    with serving(tmp_path) as server:
+        origin = {"origin": server.address.rstrip("/")}
+        reader.open(server, "")
+        reader.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", origin | {"quotaSize": 1_000_000})
+        said = reader.keep()
+        reader.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", origin)
+        assert "has no room" in said
+        assert reader.browser.execute_script("return caches.keys()") == []
