@@ -31,6 +31,7 @@ HEADINGS = {
         "contrast": "Run the same faults on every protocol, in one table.",
     },
     "Learn": {
+        "site": "Open the course in a browser, served from this machine.",
         "learn": "Work through a lesson, with hints and solutions.",
         "grade": "Grade a lesson or a file of exercises.",
         "completion": "Print the completion script for your shell.",

@@ -9,6 +9,7 @@ from pathlib import Path
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.build import build
+from consensus_lab.site.publishing.repository import known_address
 from consensus_lab.site.settings import Addresses
 
 
@@ -16,17 +17,19 @@ def main(arguments: list[str]) -> int:
     """Build; the exit code is 0, or 2 after a sentence that says what is wrong."""
     asked = options().parse_args(arguments)
     try:
-        for lacking in build(Path(asked.folder), addresses=Addresses(asked.url, asked.edit), only=asked.only):
-            print(f"Note: {lacking}", file=sys.stderr)
+        addresses = Addresses(asked.url, asked.edit, asked.repository or known_address())
+        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=())
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
-    return ExitCode.SUCCESS
+    for sentence in lacking:
+        print(f"Note: {sentence}", file=sys.stderr)
+    return ExitCode.BAD_INPUT if lacking and asked.whole else ExitCode.SUCCESS
 
 
 def options() -> argparse.ArgumentParser:
     """What the command takes."""
-    usage = "python -m consensus_lab.site OUTDIR [--url ADDRESS] [--edit ADDRESS] [--only PAGE ...]"
+    usage = "python -m consensus_lab.site OUTDIR [OPTIONS]"
     parser = argparse.ArgumentParser(usage=usage, description="Build the course site.", allow_abbrev=False)
     add = parser.add_argument
     add("folder", metavar="OUTDIR", help="a folder outside the repository: new, empty or an older build")
@@ -34,6 +37,9 @@ def options() -> argparse.ArgumentParser:
     add("--url", default="", metavar="ADDRESS", help=f"{published}; the sitemap and the 404 page need it")
     edited = "where files are edited, such as https://example.org/consensus_lab/edit/main/"
     add("--edit", default="", metavar="ADDRESS", help=f"{edited}; each page then links to its source")
+    add("--repository", default="", metavar="ADDRESS", help="for the install lines; by default where this came from")
+    add("--lesson", action="append", default=[], metavar="FOLDER", help="a lesson of your own; repeat for more")
+    add("--whole", action="store_true", help="fail if the site lacks a part, such as Python for the browser")
     add("--only", nargs="+", default=(), metavar="PAGE", help="a quick preview of these pages, such as paxos")
     return parser
 

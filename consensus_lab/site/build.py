@@ -5,10 +5,12 @@ from __future__ import annotations
 import importlib.util
 import shutil
 import tempfile
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.kernel.extras import install_command
 from consensus_lab.site.edition import CHINESE, add_edition
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, STYLE, style_sheet
@@ -16,12 +18,13 @@ from consensus_lab.site.generators import blank_other_pages, mkdocs, zensical
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.laboratory import add_laboratory
 from consensus_lab.site.pages import expand_pages
+from consensus_lab.site.publishing.offline import list_files
+from consensus_lab.site.publishing.repository import fill_in_address
 from consensus_lab.site.settings import ANYWHERE, Addresses
+from consensus_lab.site.sources import REPOSITORY, SOURCES
 
-REPOSITORY = Path(__file__).resolve().parents[2]
-SOURCES = REPOSITORY / "site"
 MARK = ".consensus-lab-site"
-"""An empty file in every folder that a build has filled: only such a folder is ever emptied again."""
+"""A file in every folder that a build has filled: only such a folder is ever emptied again."""
 
 
 def build(
@@ -30,17 +33,19 @@ def build(
     addresses: Addresses = ANYWHERE,
     successor: Path | None = None,
     only: Collection[str] = (),
+    own: Sequence[Lesson] = (),
 ) -> list[str]:
     """Make the whole site in `target`, which is new, empty or an older build. Returns sentences on what it lacks.
 
-    `successor` is a folder for the same pages, made by zensical. `only` names the pages of a preview.
-    Raises BuildFailed with a sentence.
+    `successor` is a folder for the same pages, made by zensical. `only` names the pages of a preview, and `own`
+    has a teacher's lessons. Raises BuildFailed with a sentence; the older build then stays as it was.
     """
     target = target.expanduser().resolve()
-    _refuse_unfit(target, sources)
+    refuse_unfit(target, sources)
     with tempfile.TemporaryDirectory(prefix="consensus-lab-site-") as aside:
-        copy = Path(aside) / "site"
+        copy, new = Path(aside, "site"), Path(aside, "built")
         shutil.copytree(sources, copy)
+        fill_in_address(copy, addresses.repository)
         for file, text in handout_pages().items():
             (copy / "pages" / file).write_text(text, encoding="utf-8")
         blank_other_pages(copy / "pages", only)
@@ -50,29 +55,44 @@ def build(
         config = copy / "mkdocs.yml"
         settings = addresses.configure(config.read_text(encoding="utf-8"))
         config.write_text(with_menu(settings), encoding="utf-8")
-        builds = {config: target}
+        builds = {config: new}
         with ThreadPoolExecutor() as pool:
-            english = pool.submit(mkdocs, config, target, not only)  # it runs while the Chinese boards are drawn
+            english = pool.submit(mkdocs, config, new, not only)  # it runs while the Chinese boards are drawn
             if (copy / CHINESE).is_dir():
                 chinese = add_edition(copy, CHINESE, settings, sources, only)
                 builds[chinese] = Path(aside) / CHINESE
                 mkdocs(chinese, builds[chinese], not only)
             english.result()
-        if len(builds) > 1:  # mkdocs has emptied the target first
-            shutil.move(Path(aside) / CHINESE, target / CHINESE)
+        if len(builds) > 1:  # mkdocs has emptied its folder first
+            shutil.move(Path(aside) / CHINESE, new / CHINESE)
         if successor:
             for made in builds:
                 zensical(made, successor if made == config else successor / CHINESE)
-    lacking = add_laboratory(target)
-    (target / MARK).touch()
-    return [lacking] if lacking else []
+        lacking = [add_laboratory(new)]
+        list_files(new)
+        _replace(target, new)
+    return [sentence for sentence in lacking if sentence]
 
 
-def _refuse_unfit(target: Path, sources: Path) -> None:
+def _replace(target: Path, new: Path) -> None:
+    """Nothing of the older build stays. Hidden files do, such as the .git of a folder that is published by a push."""
+    target.mkdir(parents=True, exist_ok=True)
+    (target / MARK).write_bytes(b"")
+    for old in target.glob("[!.]*"):
+        shutil.rmtree(old) if old.is_dir() and not old.is_symlink() else old.unlink()
+    for part in new.iterdir():
+        shutil.move(part, target / part.name)
+
+
+def refuse_unfit(target: Path, sources: Path) -> None:
+    """Raises BuildFailed if a build cannot begin."""
     if not (sources / "mkdocs.yml").is_file():
-        raise BuildFailed(f"there is no {sources / 'mkdocs.yml'}: the site is built from a checkout of the repository")
-    if importlib.util.find_spec("material") is None or importlib.util.find_spec("mkdocs") is None:
-        raise BuildFailed("mkdocs-material is not installed: pip install -e '.[site]'")
+        raise BuildFailed(
+            f"there is no {sources / 'mkdocs.yml'}: the site is built from a checkout of the repository, "
+            "or from a package that was installed from it"
+        )
+    if not all(map(importlib.util.find_spec, ("material", "mkdocs", "jieba"))):
+        raise BuildFailed(f"building the site needs mkdocs-material and jieba: {install_command('site')}")
     if target.is_relative_to(REPOSITORY):
         raise BuildFailed(f"{target} is inside the repository; name a folder outside {REPOSITORY}")
     if target.is_file():

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from html import escape
-from pathlib import Path
 
 from consensus_lab.analysis.histories import ServedHistory, history_named
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, HistoryVerdict, Model, judge, minimise
@@ -11,8 +10,9 @@ from consensus_lab.check.linearizability.drawing import svg, svg_of
 from consensus_lab.check.linearizability.timeline import as_text, drawn, timeline
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import SOURCES
 
-PAGES = Path(__file__).resolve().parents[2] / "site" / "pages"
+PAGES = SOURCES / "pages"
 
 
 def history_figure(name: str) -> str:

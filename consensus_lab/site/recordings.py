@@ -22,11 +22,12 @@ from typing import Any
 
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import SOURCES
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving, serving_together
 from consensus_lab.zookeeper.serve.explained import Piece, explain
 
-SCRIPTS = Path(__file__).resolve().parents[2] / "site" / "lessons"
+SCRIPTS = SOURCES / "lessons"
 SMALL = ("preAllocSize=1", "snapCount=1000")
 """Settings of the server: its log grows by 1 kB at a time, and not by 64 MB."""
 

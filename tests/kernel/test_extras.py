@@ -16,9 +16,15 @@ ROOT = Path(__file__).parents[2]
 def test_the_command_installs_what_the_extra_requires(extra: str, python: str, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("sys.executable", python)
     extras = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
-    *program, requirement = shlex.split(install_command(extra))
-    assert program == [python, "-m", "pip", "install"]
-    assert requirement in extras[extra]
+    monkeypatch.setattr("consensus_lab.kernel.extras.find_spec", lambda _: True)
+    words = shlex.split(install_command(extra))
+    assert words[:4] == [python, "-m", "pip", "install"]
+    assert set() < set(words[4:]) <= set(extras[extra])
+
+
+def test_an_environment_without_pip_gets_the_command_of_uv(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("consensus_lab.kernel.extras.find_spec", lambda _: None)
+    assert install_command("site").startswith("uv pip install --python ")
 
 
 def test_no_message_names_an_extra_of_consensus_lab():

@@ -124,8 +124,16 @@ def test_the_wheel_holds_everything_that_the_repository_would_lend(wheel: Path):
     held = set(zipfile.ZipFile(wheel).namelist())
     package = {str(path.relative_to(REPO)) for path in shipped(REPO / "consensus_lab")}
     lessons = {str("consensus_lab/_lessons" / path.relative_to(REPO / "lessons")) for path in shipped(REPO / "lessons")}
-    assert package | lessons <= held
+    pages = {str("consensus_lab/_site" / path.relative_to(REPO / "site")) for path in shipped(REPO / "site")}
+    assert package | lessons | pages <= held
     assert any(name.endswith("/exercise.py") for name in lessons)
+
+
+def test_the_site_says_how_to_get_what_its_build_needs(run: Run):
+    done = run("consensus-lab", "site", "--port", "0", "--no-open")
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "pip install" in done.stderr
+    assert "mkdocs-material>=" in done.stderr
 
 
 def shipped(folder: Path) -> list[Path]:
