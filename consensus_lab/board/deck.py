@@ -4,29 +4,34 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from consensus_lab.board.changes import with_changes
-from consensus_lab.board.rounds import LATE, LONGEST, Round, Sorter, content_of
+from consensus_lab.board.passing_time import idle_sentence, next_timer
+from consensus_lab.board.rounds import LATE, Round, Sorter, content_of
 from consensus_lab.board.scenes import arrows_of, lost_with_connection, scene_of, with_blocked
 from consensus_lab.board.sentences import joined, sentence_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
+from consensus_lab.board.waves import LONGEST, Wave
 from consensus_lab.kernel import View
 from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.did_you_mean import suggest
-from consensus_lab.scenarios.folds import Fold
+from consensus_lab.scenarios.folds import WAVES, Fold
 from consensus_lab.scenarios.polls import Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
-from consensus_lab.sim.pickers import Diverged, Picker
+from consensus_lab.sim.pickers import Diverged, Picker, Seeded
 from consensus_lab.sim.world import Pick
 
 WHOLE = 100
 """A run of up to so many rounds is laid out as a whole. In a longer one, each picture is laid out with the last few."""
+GROWING = 30
+"""The same for a branch, which is laid out again with each new round."""
 RECENT = 3
 
 
@@ -41,15 +46,20 @@ class Telling(NamedTuple):
     highlighted: int | None = None
     boards: Mapping[str, Callable[[View], Board]] = {}  # more boards, which come before those of the protocol
     sound: Sequence[WorldStep] = ()  # steps after which the story has checked all invariants, and found them true
+    picker: Picker | None = None  # a branch takes its seed, latencies and clocks
 
-    def up_to(self, shared: int | None) -> Telling:
-        """For a branch that left the story after this number of steps; None: it has not left it."""
+    def up_to(self, shared: int | None, left: int | None = None) -> Telling:
+        """For a branch that left the story after this number of steps; None: it has not left it.
+
+        `left`: where its own steps begin, if it first takes some later steps of the story again; see `Deck.path_to`.
+        """
         if shared is None:
             return self
+        folds = {at: fold for at, fold in self.folds.items() if at < shared}
         return self._replace(
             captions={at: lines for at, lines in self.captions.items() if at <= shared},
             polls={at: poll for at, poll in self.polls.items() if at < shared},
-            folds={**{at: fold for at, fold in self.folds.items() if at < shared}, shared: Fold()},
+            folds={**folds, shared: Fold(), max(shared, left or 0): Fold(detail=WAVES)},
             highlighted=None,
         )
 
@@ -59,6 +69,7 @@ class Deck:
 
     def __init__(self, start: World, steps: Sequence[WorldStep], telling: Telling = Telling()) -> None:  # noqa: B008
         self.start, self.telling = start, telling
+        self.picker = telling.picker.calm if isinstance(telling.picker, Seeded) else Seeded(1)
         self.steps: list[WorldStep] = []
         style = style_of(start.cast)
         self._style = style._replace(boards={**telling.boards, **style.boards, **telling.boards})
@@ -106,6 +117,10 @@ class Deck:
             self._names.append(_name(one, self.steps))
             for number in one.numbers:
                 self._homes[number] = at
+
+    def next_wave(self) -> Wave:
+        """An empty round that would follow the last one on a branch."""
+        return self._sorter.wave.following()
 
     def showing(self, board: str) -> Deck:
         """The same rounds on another of the protocol's boards. Extend only one of the two afterwards."""
@@ -167,7 +182,8 @@ class Deck:
     def slide(self, at: int) -> Slide:
         """All that this round shows."""
         at = max(0, min(at, self.last))
-        first, last = (0, self.last) if self.last <= WHOLE else (max(0, at - RECENT), at)
+        whole = GROWING if self.rounds[-1].on_branch else WHOLE
+        first, last = (0, self.last) if self.last <= whole else (max(0, at - RECENT), at)
         if (first, last) not in self._frames:
             places = range(first, last + 1)
             texts = tuple((self.sentence(place), self.narration(place)) for place in places)
@@ -180,7 +196,7 @@ class Deck:
     def scene(self, at: int) -> Scene:
         """The picture of a round."""
         if at not in self._scenes:
-            one, world = self.rounds[at], self.world(at)
+            one, world = self.told(at), self.world(at)
             shown = [self.steps[number] for number in one.shown]
             lost = [each for n in one.shown for each in lost_with_connection(self._recorded(n), self.steps[n])]
             arrows = tuple(lost) or arrows_of(shown, [self.steps[number] for number in one.numbers], world)
@@ -189,8 +205,17 @@ class Deck:
             board = with_changes(self._board(at - 1), self._board(at)) if at else self._board(at)
             cursor, sound = self.cursor_of(at), self.telling.sound
             is_sound = 0 < cursor <= len(sound) and sound[cursor - 1].world is world
-            self._scenes[at] = scene_of(board, world, arrows, is_sound)
+            self._scenes[at] = scene_of(board, world, arrows, is_sound, timer=self.timer(at))
         return self._scenes[at]
+
+    def told(self, at: int) -> Round:
+        """A round without its routine steps, of which neither the sentence nor the arrows tell."""
+        one = self.rounds[at]
+        return replace(one, numbers=[n for n in one.numbers if n not in one.routine]) if one.routine else one
+
+    def timer(self, at: int) -> str:
+        """The timer that runs out next after a round of a branch. In a story the script decides that."""
+        return next_timer(self.world(at), self.picker) if self.rounds[at].on_branch else ""
 
     def _board(self, at: int) -> Board:
         if at not in self._boards:
@@ -203,7 +228,10 @@ class Deck:
             return tr("Nothing has happened yet.")
         if at not in self._sentences:
             before, after = self.world(at - 1), self.world(at)
-            self._sentences[at] = sentence_of(self.rounds[at], self.steps, before, after, self._style)
+            if self.rounds[at].opener == "idle":
+                self._sentences[at] = idle_sentence(before, [self.steps[n] for n in self.rounds[at].numbers])
+            else:
+                self._sentences[at] = sentence_of(self.told(at), self.steps, before, after, self._style)
         return self._sentences[at]
 
     def narration(self, at: int) -> str:
@@ -228,6 +256,7 @@ def telling_of(performance: Performance) -> Telling:
         raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
     sound = min((index for index, _ in performance.violations), default=len(performance.trace))
     telling = Telling(story.title, performance.captions, performance.polls, performance.folds, story.board)
+    telling = telling._replace(picker=story.picker())
     return telling._replace(highlighted=performance.highlighted, sound=performance.trace[: max(sound, 0)])
 
 
@@ -272,5 +301,5 @@ def _name(one: Round, steps: Sequence[WorldStep]) -> str:
     if one.opener == "message" and not one.is_phase:
         kinds = {type(content_of(steps[number].choice)).__name__ for number in one.shown}
         return one.kind if one.kind != LATE else kinds.pop() if len(kinds) == 1 else translated(LATE)
-    usual = {"timer": "timeout", "request": "request", "": "later"}
+    usual = {"timer": "timeout", "request": "request", "": "later", "idle": "time passes"}
     return translated(one.kind if one.is_phase else usual.get(one.opener, one.kind))

@@ -10,22 +10,23 @@ Then every node takes the same steps in the same order, and each round ends in a
 3. Nothing moves across a fault, a timeout or a request. A loss joins the fault or the timeout before it.
 4. Late copies of messages that were shown already share one round. If they change nothing, they are not shown.
 5. Narration, a question and a fold end all rounds, so the words are never ahead of the picture or behind it.
+
+From where a branch leaves its story, `waves` makes the rounds.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any
 
+from consensus_lab.board.waves import LONGEST, Opener, Phase, Wave
+from consensus_lab.board.waves import content_of as content_of
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.picture import QUIET
-from consensus_lab.scenarios.folds import Fold
+from consensus_lab.scenarios.folds import WAVES, Fold
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import Drop
-
-Phase = Callable[[Any], str | None]
-Opener = Literal["", "message", "timer", "request", "fault", "fold"]
+from consensus_lab.sim.moves import StartHeartbeats
 
 ROUND_NAMES = (
     *(
@@ -42,12 +43,10 @@ ROUND_NAMES = (
         "cut",
         "heal",
     ),
-    *("partition", "reset", "drop", "duplicate", "delay"),
+    *("partition", "reset", "drop", "duplicate", "delay", "time passes"),
 )
 """What the strip calls a round that is not named after a message."""
 LATE = "late messages"
-LONGEST = 400
-"""After so many steps all rounds end. This bounds the work for one picture of a long run."""
 
 
 @dataclass(eq=False)
@@ -60,6 +59,8 @@ class Round:
     numbers: list[int] = field(default_factory=list)
     shown: list[int] = field(default_factory=list)  # those that the sentence and the arrows speak of
     sentence: str = ""  # that of a fold
+    routine: set[int] = field(default_factory=set)  # heartbeats and repeats on a branch
+    on_branch: bool = False
 
 
 class Sorter:
@@ -68,6 +69,7 @@ class Sorter:
     def __init__(self, phase: Phase) -> None:
         self.rounds = [Round("start", "fault")]
         self._phase = phase
+        self.wave = Wave(phase)
         self._fold = Fold()
         self._floor = 1  # the first round that may still get steps
         self._since = 0  # steps since all rounds ended
@@ -78,11 +80,16 @@ class Sorter:
 
     def cut(self, fold: Fold | None = None) -> None:
         """End all rounds."""
-        self._floor, self._since = len(self.rounds), 0
+        self._floor, self._since, self.wave = len(self.rounds), 0, self.wave.following()
         self._fold = Fold(detail=self._fold.detail) if fold is None else fold
 
     def add(self, number: int, before: World, step: WorldStep) -> None:
         """Put the next step into a round."""
+        if isinstance(step.choice, StartHeartbeats):
+            self.cut(self._fold._replace(detail=WAVES))
+        if self._fold == ("", WAVES):
+            self._add_to_wave(number, before, step)
+            return
         if not self._fold.sentence and (self._since >= LONGEST or self._fold.detail == "steps"):
             self.cut()
         self._since += 1
@@ -97,6 +104,19 @@ class Sorter:
             if envelope.serial <= before.serial:
                 break
             self._sent[envelope.serial] = (place, number)
+
+    def _add_to_wave(self, number: int, before: World, step: WorldStep) -> None:
+        while (part := self.wave.add(before, step)) is None:
+            self.cut()
+        if self.wave.steps == 1:
+            self.rounds.append(Round(on_branch=True))
+        home = self.rounds[-1]
+        home.kind, home.opener, home.is_phase = self.wave.kind, self.wave.opener, self.wave.is_phase
+        home.numbers.append(number)
+        if part == "shown":
+            home.shown.append(number)
+        elif part == "routine":
+            home.routine.add(number)
 
     def _place(self, before: World, step: WorldStep) -> tuple[int, bool]:
         """The round of a step, and whether it is shown there."""
@@ -179,10 +199,3 @@ class Sorter:
             self.rounds.append(last := Round())
         last.kind, last.opener, last.is_phase = kind, opener, is_phase
         return len(self.rounds) - 1
-
-
-def content_of(choice: Choice) -> Any:
-    """The message, timer or request of a choice; None if it has none."""
-    if isinstance(choice, Deliver | Drop):
-        return choice.message
-    return choice.timer if isinstance(choice, Fire) else choice.request if isinstance(choice, Submit) else None

@@ -16,6 +16,7 @@ from types import FrameType, FunctionType
 from typing import Any
 from urllib.parse import quote, unquote
 
+from consensus_lab.kernel.context import Context
 from consensus_lab.kernel.installed import PROTOCOLS, offered
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.invariant import Invariant
@@ -67,6 +68,8 @@ class Cast:
     for a protocol that is found by its name. It is set automatically.
     `clients` are the nodes that stand for the outside world: no command crashes them or takes one for the leader.
     `service` says what the servers do for that world; see `kernel.service`.
+    `heartbeats(process, ctx)` is given if the cast leaves heartbeats out, so that its runs end. It switches them on in
+    a process, and sets their timers; see the step ``start heartbeats``.
     """
 
     protocol: str
@@ -83,6 +86,7 @@ class Cast:
     source: str | None = field(default=None, compare=False, repr=False)
     clients: tuple[Address, ...] = ()
     service: Service | None = None
+    heartbeats: Callable[[Process, Context], None] | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         if self.source is None:

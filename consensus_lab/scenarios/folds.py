@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-DETAILS = ("phases", "all", "steps")
-"""What `unfold` takes apart: the phases of the protocol; also its quiet messages; every single step."""
+WAVES = "waves"
+DETAILS = ("phases", "all", "steps", WAVES)
+"""What `unfold` takes apart: the phases of the protocol; also its quiet messages; every single step.
+
+With WAVES the rounds are those of a branch.
+"""
 
 FORMS = {
     "fold": "fold SENTENCE",

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.kernel import CLIENT, Address, Context, SetTimer
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim.choice import Choice
@@ -155,6 +156,38 @@ class Submit(Choice):
             index = draft.requests.index(wanted)
             draft.requests = draft.requests[:index] + draft.requests[index + 1 :]
         draft.act(self.to, CLIENT, self.request)
+
+
+@value
+class StartHeartbeats(Choice):
+    """Switch on the heartbeats that the cast has left out, also for nodes that restart later.
+
+    A branch begins with this step. `every_move` does not list it, so stories and searches stay as short as they are.
+    """
+
+    verb: ClassVar[str] = "start"
+
+    def __str__(self) -> str:
+        return "start heartbeats"
+
+    def refusal(self, world: World) -> str | None:
+        return None if world.cast.heartbeats else "this run leaves no heartbeats out"
+
+    def perform(self, draft: Draft) -> None:
+        switch_on = draft.cast.heartbeats
+        assert switch_on is not None
+        fresh = {me: draft.cast.fresh(me) for me in draft.cast.addresses}
+        for me, process in fresh.items():
+            switch_on(process, Context(me, me))
+            machine, ctx = draft.machines[me], Context(me, me)
+            if machine.node is not None:
+                node = machine.node.copy()
+                switch_on(node.process, ctx)
+                draft.change(me, node=node)
+            for effect in ctx.effects:
+                if isinstance(effect, SetTimer) and not machine.armed(effect.timer):
+                    draft.arm(me, effect.timer, effect.low, effect.high)
+        draft.cast = replace(draft.cast, processes=fresh, heartbeats=None)
 
 
 delivery, firing, syncing = maker(Deliver), maker(Fire), maker(Sync)

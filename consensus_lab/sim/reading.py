@@ -31,7 +31,7 @@ from consensus_lab.sim.faults import (
     Resume,
     Wipe,
 )
-from consensus_lab.sim.moves import Deliver, Fire, Submit, Sync
+from consensus_lab.sim.moves import Deliver, Fire, StartHeartbeats, Submit, Sync
 from consensus_lab.sim.world import World
 
 OF_ENVELOPE = {kind.verb: kind for kind in (Deliver, Drop, Duplicate, Delay)}
@@ -48,6 +48,7 @@ USAGE = {
     "crash": "crash NODE [keeping COUNT] [torn]",
     "sync": "sync NODE [only COUNT]",
     "partition": "partition NODE ... | NODE ... [| ...]",
+    "start": "start heartbeats",
 }
 ENDPOINTS = re.compile(r"(\S+)\s*->\s*(\S+)\s*(.*)")
 IN_FLIGHT = "in flight there"
@@ -96,6 +97,8 @@ class _Reader:
             return OF_NODE[verb](rest) if rest and " " not in rest else None
         if verb == "heal" and rest == "all":
             return HealAll()
+        if verb == "start" and rest == "heartbeats":
+            return StartHeartbeats()
         if verb in OF_LINK:
             found = ENDPOINTS.fullmatch(rest)
             return OF_LINK[verb](found[1], found[2]) if found and not found[3] else None

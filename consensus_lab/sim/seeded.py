@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from itertools import islice
 
 from consensus_lab.kernel import Address
@@ -83,6 +83,27 @@ class Seeded:
         else:
             choice, self._actor = what, what.actor
         return _pick((choice, due if due > world.now else world.now))
+
+    @cached_property
+    def calm(self) -> Seeded:
+        """A picker with the same latencies and clocks, under which nothing fails or is repaired by itself."""
+        on = self.conditions
+        calm = Conditions(on.latency, on.disk, slow=on.slow, clocks=on.clocks)
+        return self if calm == on else Seeded(self.seed, calm)
+
+    def agenda(self, world: World) -> list[tuple[int, Choice]]:
+        """The messages that can arrive or are lost, and each node's write and first timer, by the time they are due."""
+        network, events = world.network, list[Event]()
+        for sent in network.next_ones():
+            if not (world.machines[sent.to].paused or (network.links is FIFO and network.is_cut(sent.link))):
+                events.append(self._arrivals.get(id(sent)) or self._arrives(sent))
+        for place, (address, machine) in enumerate(world.machines.items()):
+            if machine.running and machine.unwritten:
+                events.append(self._written(address, machine, place))
+            if machine.running and machine.timers:
+                events.append(self._first_timer(address, machine, place, NEVER))
+        due = ((event[0], event[4]) for event in sorted(events))
+        return [(at, self._delivery(world, what) if isinstance(what, Envelope) else what) for at, what in due if what]
 
     # -- what is due when ------------------------------------------------------------------------------------------
 
@@ -159,11 +180,15 @@ class Seeded:
             repair = Resume(address) if machine.up else Recover(address)
             outage = self.draw(f"mend {address}", machine.since, self.conditions.outage)
             return machine.since + outage, 0, REPAIR, place, repair
-        first = NEVER
-        if machine.node.unwritten:
-            slow = self.conditions.slow.get(address, 1.0)
-            latency = self.draw(f"disk {address}", len(machine.disk.records), self.conditions.disk)
-            first = machine.dirty + round(latency * slow), 0, OF_MACHINE, place, syncing(address, 0)
+        first = self._written(address, machine, place) if machine.node.unwritten else NEVER
+        return self._first_timer(address, machine, place, first) if machine.timers else first
+
+    def _written(self, address: Address, machine: Machine, place: int) -> Event:
+        slow = self.conditions.slow.get(address, 1.0)
+        latency = self.draw(f"disk {address}", len(machine.disk.records), self.conditions.disk)
+        return machine.dirty + round(latency * slow), 0, OF_MACHINE, place, syncing(address, 0)
+
+    def _first_timer(self, address: Address, machine: Machine, place: int, first: Event) -> Event:
         for armed in machine.timers:
             known = self._timers.get(armed.serial)
             event = known[1] if known is not None and known[0] is armed else self._fires(address, armed, place)

@@ -20,7 +20,7 @@ from consensus_lab.kernel.trace import Step
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim.choice import Choice
 from consensus_lab.sim.faults import Crash, Cut, Drop, Duplicate, Heal, Recover, Wipe
-from consensus_lab.sim.moves import Deliver, Fire, Submit, Sync
+from consensus_lab.sim.moves import Deliver, Fire, StartHeartbeats, Submit, Sync
 
 Write = Callable[[Any], str]
 """How a message is written: `render` in full, `kernel.display.message_text` with its key fields."""
@@ -67,6 +67,7 @@ OPENINGS: dict[type, Callable[[Any, Write], str]] = {
     Submit: lambda c, write: tr("{to} is asked {request} by its client", to=c.to, request=write(c.request)),
     Fire: lambda c, write: tr("{node}'s timer {timer} fires", node=c.node, timer=write(c.timer)),
     Sync: lambda c, write: tr("{node}'s disk has caught up", node=c.node),
+    StartHeartbeats: lambda c, write: tr("the heartbeats that were left out so far begin"),
     Crash: lambda c, write: (
         tr("{node} crashes, {count} of its unwritten records having reached the disk", node=c.node, count=c.kept)
         if c.kept

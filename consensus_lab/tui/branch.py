@@ -17,6 +17,7 @@ class Branch:
     shared: int = 0
     seen: int = 0  # the number of its steps that the viewer has seen
     costs: list[tuple[int, int]] = field(default_factory=lambda: [(0, 0)])  # messages and forced writes so far
+    left: int | None = None  # the number of steps after which it is no longer the story, in any order
 
     @property
     def narrated(self) -> int | None:
@@ -28,4 +29,5 @@ class Branch:
 
     def fork(self, at: int, name: str) -> Branch:
         """Another history that begins with the first `at` steps of this one."""
-        return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1])
+        left = at if self.left is None else min(at, self.left)
+        return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left)

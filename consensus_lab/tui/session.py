@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 
+from consensus_lab.board.branches import next_pick, why_nothing
 from consensus_lab.board.deck import Telling
 from consensus_lab.kernel import Cost, Violation
 from consensus_lab.kernel.trace import StepLine
@@ -28,8 +29,6 @@ from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import branch_name
 from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.stops import MOST_RECORDED, MOST_STEPS, OF_INTEREST, Stop
-
-QUIET = "Nothing can happen any more without a fault. You can inject a fault or step back."
 
 
 class Session:
@@ -213,7 +212,7 @@ class Session:
         """One step forward: the recorded step, or else the picker's choice. False if nothing can happen."""
         step = self._step_after(self.cursor, self.world)
         if step is None:
-            self.notice = self.notice or tr(QUIET)
+            self.notice = self.notice or why_nothing(self.world)
             return False
         self._arrive([step])
         return True
@@ -362,7 +361,7 @@ class Session:
 
     def _pick(self, world: World) -> Pick | None:
         try:
-            return self.picker.pick(world)
+            return next_pick(world, self.picker)
         except Diverged as error:
             self.notice = describe_error(error)
             return None

@@ -11,6 +11,7 @@ from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum, Weighted
 from consensus_lab.protocols.election.invariants import INVARIANTS, everyone_agrees
 from consensus_lab.protocols.election.messages import UNTRUSTED, Zxid
 from consensus_lab.protocols.election.peer import Peer
+from consensus_lab.protocols.election.pings import with_pings
 
 NAME = "election"
 ZXID = re.compile(r"([0-9]+)\.([0-9]+)")
@@ -48,7 +49,9 @@ def cast(
             zip(addresses, current, proposed, logged, strict=True), start=1
         )
     }
-    return Cast(NAME, processes, (), INVARIANTS, Links.FIFO, parameters=parameters, eventually=(everyone_agrees,))
+    return Cast(
+        NAME, processes, (), INVARIANTS, Links.FIFO, parameters, eventually=(everyone_agrees,), heartbeats=with_pings
+    )
 
 
 def voters_among(

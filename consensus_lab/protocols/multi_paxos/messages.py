@@ -168,6 +168,8 @@ class Commit:
     Van Renesse and Altinbuken (2015), section 2.
     """
 
+    heartbeat = True
+
     ballot: Ballot
     committed: int
 
@@ -203,6 +205,8 @@ class Decisions:
 class Confirm:
     """Leader to server: do I still lead? Rounds are numbered. Ongaro (2014), section 6.4."""
 
+    heartbeat = True
+
     ballot: Ballot
     round: int
 
@@ -210,6 +214,8 @@ class Confirm:
 @message
 class Confirmed:
     """Server to leader: I have promised no higher ballot. Ongaro (2014), section 6.4."""
+
+    heartbeat = True
 
     ballot: Ballot
     round: int
@@ -261,6 +267,8 @@ class Returned:
 class HeartbeatDue:
     """Timer of a leader: send a heartbeat, and repeat proposals without an answer. Ongaro (2014), section 3.4."""
 
+    heartbeat = True
+
 
 @message
 class LeaderSilent:
@@ -278,6 +286,8 @@ class LeaseEnds:
 
     Chandra, Griesemer and Redstone (2007), section 5.2.
     """
+
+    heartbeat = True
 
     round: int
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from consensus_lab.kernel import Address, Cast, Links, Process
+from consensus_lab.kernel import Address, Cast, Context, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.election.cast import numbers, per_server, voters_among
@@ -25,7 +25,7 @@ from consensus_lab.protocols.zab.application import (
 from consensus_lab.protocols.zab.durability import delivered_is_kept
 from consensus_lab.protocols.zab.history import History
 from consensus_lab.protocols.zab.invariants import EVENTUALLY, INVARIANTS
-from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, State, Txn, WriteRequest, Zxid
+from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, State, Txn, WriteRequest, ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.reconfiguration.configuration import Members
 from consensus_lab.protocols.zab.reconfiguration.members import ChangingPeer, CounterAndMembers
@@ -94,7 +94,18 @@ def cast(
         eventually=EVENTUALLY,
         stands_for=stands_for,
         asks_again=asks_again,
+        heartbeats=None if ticking else start_ticking,
     )
+
+
+def start_ticking(peer: Process, ctx: Context) -> None:
+    """Let a server ping, and wait for pings, from now on."""
+    if isinstance(peer, Peer):
+        peer.settings = peer.settings._replace(ticking=True)
+        if peer.zab_state is ZabState.BROADCAST and peer.state is State.LEADING:
+            peer.await_tick(ctx)
+        elif peer.zab_state is ZabState.BROADCAST:
+            peer.await_leader(peer.settings.sync_limit, ctx)
 
 
 def stands_for(word: Any, decision: Any) -> bool:

@@ -303,6 +303,7 @@ class PING:
     Apache ZooKeeper 3.9, Leader.PING.
     """
 
+    heartbeat = True
     key_fields = ()
 
     zxid: Zxid  # the leader's last proposal
@@ -340,3 +341,5 @@ class InitLimit:
 @message
 class Tick:
     """Timer of a leader: half a tick has passed. Apache ZooKeeper 3.9, QuorumPeer.tickTime."""
+
+    heartbeat = True

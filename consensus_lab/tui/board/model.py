@@ -11,16 +11,17 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from functools import lru_cache
 
-from consensus_lab.board.deck import Deck, continuation
+from consensus_lab.board.branches import leave_story, next_round, why_nothing
+from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.sim import Choice, World, WorldStep
+from consensus_lab.sim import Choice, RuleFailed, World
 from consensus_lab.sim.world import Pick
 from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import branch_name
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes, open_questions, proofs, take_votes
-from consensus_lab.tui.session import QUIET, Session
+from consensus_lab.tui.session import Session, describe_error
 
 AT_ONCE = 1_000
 """The steps of a long trace that are read before its first round is shown. No round reaches across their end."""
@@ -70,8 +71,9 @@ class BoardModel:
 
     def _begin(self, branch: Branch, steps: int) -> None:
         session = self.session
-        telling = session.telling._replace(title=session.title or session.name)
-        self._rounds[branch] = Rounds(Deck(session.start, branch.steps[:steps], telling.up_to(branch.narrated)), steps)
+        telling = session.telling._replace(title=session.title or session.name, picker=session.picker)
+        telling = telling.up_to(branch.narrated, branch.left)
+        self._rounds[branch] = Rounds(Deck(session.start, branch.steps[:steps], telling), steps)
 
     @property
     def at(self) -> int:
@@ -185,7 +187,7 @@ class BoardModel:
         session = self.session
         if self.at == self.deck.last and self.in_the_story and not session.loading:
             if session.suggestion is None:
-                session.notice = tr(QUIET)
+                session.notice = why_nothing(self.world)
                 return
             left = self.at
             session.branch_off(len(session.steps), [], tr("after the end"))
@@ -194,11 +196,16 @@ class BoardModel:
 
     def _go_on(self) -> None:
         session, at = self.session, self.at
-        world = session.world_at(len(session.steps))
-        steps = _first_rounds(world, continuation(world, session.picker))
+        try:
+            steps = next_round(self.deck)
+        except RuleFailed as error:
+            session.notice = describe_error(error)
+            return
         session.steps.extend(steps)
-        if steps or session.forward():  # if nothing can happen, or a rule fails, the single step says so
+        if steps:
             self.go(at + 1)
+        else:
+            session.notice = why_nothing(self.world)
 
     def next_board(self) -> None:
         """Show the protocol's next board."""
@@ -226,15 +233,18 @@ class BoardModel:
         if reason is not None:
             session.notice = tr("Cannot {choice}: {reason}.", choice=choice, reason=translated(reason))
             return
+        own = [*leave_story(deck.world(at)), Pick(choice)]
         if at == deck.last and not self.in_the_story:
-            done = session.take(choice)
+            done = all(session.take(*pick) for pick in own)
         else:
             left = at if self.in_the_story else self.left_at
             keep, picks = deck.path_to(at)
-            done = session.branch_off(keep, [*picks, Pick(choice)], branch_name(choice))
+            done = session.branch_off(keep, [*picks, *own], branch_name(choice))
             if done:
                 self._left_at[session.branch] = left
-                self._begin(session.branch, len(session.steps) - 1)
+                if picks:
+                    session.branch.left = keep + len(picks)
+                self._begin(session.branch, keep + len(picks))
         if done:
             self._show(self.deck.last)
 
@@ -244,13 +254,6 @@ class BoardModel:
             left = self.left_at
             self.session.branch = self.session.branches[0]
             self._show(left)
-
-
-def _first_rounds(world: World, steps: list[WorldStep]) -> list[WorldStep]:
-    """The steps of the first round, and of those whose steps are mixed with them."""
-    ahead = Deck(world, steps)
-    ways = (ahead.path_to(at) for at in range(1, ahead.last + 1))
-    return steps[: next((count for count, others in ways if not others), len(steps))]
 
 
 @lru_cache(maxsize=1)

@@ -11,7 +11,7 @@ from consensus_lab.kernel import Address, Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
 from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
-from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
+from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient, stay_connected
 from consensus_lab.zookeeper.simulation.live_server import Detail
 from consensus_lab.zookeeper.simulation.replaced_parts import refuse_unless_part
 from consensus_lab.zookeeper.simulation.server_process import ZooKeeperServer
@@ -92,7 +92,8 @@ def cast(
     if store:
         processes[STORE] = (store_kind or Store)(fenced=store == "fenced")
     claims = WITHOUT_CLOCKS if bare else INVARIANTS
-    return Cast(NAME, processes, (), claims, Links.FIFO, parameters=parameters, eventually=EVENTUALLY)
+    pings = stay_connected if recipe and not bare else None
+    return Cast(NAME, processes, (), claims, Links.FIFO, parameters, eventually=EVENTUALLY, heartbeats=pings)
 
 
 def _called_by(caller: type[Caller], recipe: object, bare: bool) -> Callable[..., ZooKeeperClient]:

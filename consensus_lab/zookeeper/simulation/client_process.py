@@ -67,6 +67,7 @@ class ZooKeeperClient(Process):
     part: type | None = None
     life: Any = None  # ObjectState[LiveClient]
     lives: int = 0
+    stays: bool = False  # it goes on pinging after the end of its recipe; see `stay_connected`
 
     @property
     def view(self) -> ClientView:
@@ -192,7 +193,7 @@ class ZooKeeperClient(Process):
     def tick(self, tick: Tick, ctx: Context) -> None:
         """Send a ping, or try to connect again."""
         self._tell(tick, ctx)
-        if not self.view.ended:
+        if self.stays or not self.view.ended:
             ctx.set_timer(tick, BEAT)
 
     def _tell(self, word: Any, ctx: Context) -> None:
@@ -218,4 +219,11 @@ class ZooKeeperClient(Process):
             ctx.send(self.store if isinstance(word, Write) else ctx.me, word)
 
 
-__all__ = ["Begun", "ZooKeeperClient", "recipe_errors"]
+def stay_connected(client: Process, ctx: Context) -> None:
+    """Let a client keep its session after its recipe, as a real one does. Otherwise it falls silent, so runs end."""
+    if isinstance(client, ZooKeeperClient):
+        client.stays = True
+        ctx.set_timer(Tick(), 0)
+
+
+__all__ = ["Begun", "ZooKeeperClient", "recipe_errors", "stay_connected"]

@@ -160,6 +160,8 @@ class Event(Compact):
 class Pong(Described):
     """The answer to a ping."""
 
+    heartbeat = True
+
     def deed(self, to: str) -> str:
         return tr("answers {to}'s ping", to=to)
 
@@ -248,6 +250,8 @@ class Age(Compact):
 class Tick(Described):
     """A client's timer: send a ping, or try to connect again."""
 
+    heartbeat = True
+
     def deed(self, to: str) -> str:
         return tr("waits a while")
 
@@ -306,6 +310,8 @@ class Expire(Described):
 @message
 class ServerTick(Described):
     """The server's timer, if it keeps its sessions in buckets: the next bucket is due."""
+
+    heartbeat = True
 
     def deed(self, to: str) -> str:
         return tr("waits for its next tick")

@@ -190,6 +190,8 @@ class Auth(Compact):
 class Ping(Described):
     """The client still runs."""
 
+    heartbeat = True
+
     def deed(self, to: str) -> str:
         return tr("pings {to}", to=to)
 

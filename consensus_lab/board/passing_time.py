@@ -1,0 +1,62 @@
+"""What a branch says about time: the sentence of an idle round, and the timer that runs out next."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+
+from consensus_lab.board.sentences import joined
+from consensus_lab.board.waves import is_heartbeat, sends
+from consensus_lab.kernel import Address
+from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.picture import Names
+from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.language.sentences import tr
+from consensus_lab.sim import Fire, World, WorldStep
+from consensus_lab.sim.pickers import Seeded
+
+MOST_NAMED = 3
+
+
+def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
+    """How long the round lasts, whose heartbeats do not arrive, and who repeats other messages."""
+    after = steps[-1].world
+    timed = [(step.choice.node, sent) for step in steps if isinstance(step.choice, Fire) for sent in sends(step)]
+    links = [(node, sent.to) for node, sent in timed if is_heartbeat(sent.message) and sent.to in after.machines]
+    dead = [link for link in links if after.network.is_cut(link) or not after.machines[link[1]].running]
+    retrying = _names(after, (node for node, sent in timed if not is_heartbeat(sent.message)))
+    time = duration(after.now - before.now)
+    if links and all(is_heartbeat(sent.message) for step in steps for sent in sends(step)):
+        said = [tr("For {time}, only heartbeats are sent.", time=time)]
+    else:
+        said = [tr("For {time}, nothing new happens.", time=time)]
+    if retrying:
+        said.append(tr("Messages are sent again by {who}.", who=retrying))
+    for sender in _names(after, (sender for sender, _ in dead))[:1]:
+        to = _names(after, (to for node, to in dead if node == sender))
+        said.append(tr("No heartbeat of {sender} gets through to {who}.", sender=sender, who=to))
+    return joined(said)
+
+
+def next_timer(world: World, picker: Seeded) -> str:
+    """The timer that runs out first, unless a message stops it before. Empty if none is running."""
+    timers = [(due, choice) for due, choice in picker.agenda(world) if isinstance(choice, Fire)]
+    if not timers:
+        return ""
+    (due, first), *_ = timers
+    time = duration(due - world.now)
+    nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
+    who, what = Names(_names(world, nodes)[:MOST_NAMED]), message_text(first.timer)
+    if due <= world.now:
+        return tr("{what} at {who}, due now", what=what, who=who)
+    return tr("{what} at {who}, in {time}", what=what, who=who, time=time)
+
+
+def duration(microseconds: int) -> str:
+    """``200 ms``, ``9.5 s``."""
+    seconds = max(microseconds, 0) / MICROSECOND
+    return f"{round(seconds, 1):g} s" if seconds >= 0.95 else f"{math.ceil(seconds * 1000)} ms"
+
+
+def _names(world: World, nodes: Iterable[Address]) -> Names:
+    return Names(sorted(set(nodes), key=list(world.machines).index))
