@@ -147,8 +147,13 @@ class Connection:
         """Run a task that ends with the client, at the latest."""
         task = self.loop.create_task(work)
         self._background.add(task)  # the event loop itself does not keep its tasks
-        task.add_done_callback(self._background.discard)
+        task.add_done_callback(self._forget)
         return task
+
+    def _forget(self, task: asyncio.Task[None]) -> None:
+        self._background.discard(task)
+        if not self._background:
+            self._background.clear()  # an emptied set would keep the table of its largest size
 
     @staticmethod
     async def _finish(work: Coroutine[Any, Any, object]) -> None:

@@ -145,3 +145,17 @@ def test_first_leaves_nothing_in_a_watcher_that_lives_on(stage: Stage) -> None:
         await leaves_nothing(stage, zk, partial(cancelled, zk, partial(zk.first, zk.state_change())), 40, "first")
 
     stage.play(story)
+
+
+def test_many_clean_ups_at_once_leave_nothing(stage: Stage) -> None:
+    """They pile up while the server is slow to answer."""
+
+    async def story(zk: Client) -> None:
+        await settled(zk)
+        before = held_by(zk)
+        for _ in range(500):
+            zk.in_background(asyncio.sleep(0))
+        await settled(zk)
+        assert held_by(zk) - before < 500
+
+    stage.play(story)
