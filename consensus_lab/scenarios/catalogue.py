@@ -123,13 +123,20 @@ def _is_message(kind: type) -> bool:
 # -- casts as text ----------------------------------------------------------------------------------------------------
 
 
-def make_cast(name: str, parameters: Iterable[tuple[str, str]]) -> Cast:
-    """Cast a protocol from words such as ``participants=3``. Raises BadCast for a parameter that does not fit."""
+def make_cast(name: str, parameters: Iterable[tuple[str, str]], ready: Mapping[str, Any] | None = None) -> Cast:
+    """Cast a protocol from words such as ``participants=3``. Raises BadCast for a parameter that does not fit.
+
+    `ready` are further parameters, which are values already.
+    """
     make = protocol(name).cast
     known = signature_of(make).parameters
-    values: dict[str, Any] = {}
+    values = dict(ready or {})
     alone: dict[str, str] = {}
-    for word, text in parameters:
+    given_words = list(parameters)
+    if NO_REQUESTS in given_words and NO_REQUESTS[0] not in known:
+        cast = make_cast(name, (pair for pair in given_words if pair != NO_REQUESTS), ready)
+        return replace(cast, requests=(), parameters={**cast.parameters, **dict([NO_REQUESTS])})
+    for word, text in given_words:
         if word not in known and word in (ALONE, GIVEN):
             alone[word] = text
             continue
@@ -208,8 +215,31 @@ PART = "part"
 CALLER = "caller"
 """Another one: the program that calls the methods of a recipe."""
 
+NO_REQUESTS = ("requests", "none")
+"""Every cast takes this parameter. With it, clients submit only what a script or a viewer says."""
+
 COUNTED = ("servers", "participants")
 """The parameters of casts that set the number of nodes."""
+
+
+def settings_of(cast: Cast) -> dict[str, Any]:
+    """Every parameter that the cast's protocol takes, with its value here. Empty if no function has made the cast."""
+    try:
+        known = signature_of(protocol(protocol_reference(cast)).cast).parameters
+    except BadInput:
+        return {}
+    return {word: cast.parameters.get(word, known[word].default) for word in known}
+
+
+def recast(cast: Cast, changes: Mapping[str, str | None]) -> Cast:
+    """The cast with some parameters changed; None stands for the default. Raises BadInput.
+
+    The others keep their objects, so a class need not be found in its file again.
+    """
+    kept = {word: value for word, value in cast.parameters.items() if word not in changes}
+    objects = {word: value for word, value in kept.items() if not isinstance(value, str)}
+    words = {word: text for word, text in {**kept, **changes}.items() if isinstance(text, str)}
+    return make_cast(protocol_reference(cast), words.items(), objects)
 
 
 def with_nodes(cast: Cast, count: int) -> Cast:
@@ -218,11 +248,7 @@ def with_nodes(cast: Cast, count: int) -> Cast:
     word = next((word for word in COUNTED if word in signature_of(make).parameters), None)
     if word is None:
         raise BadCast(f"the cast of {cast.protocol} has no number of {' or '.join(COUNTED)}")
-    try:
-        resized: Cast = make(**{**cast.parameters, word: count})
-    except ValueError as error:
-        raise BadCast(f"the cast of {cast.protocol}: {error}") from None
-    return replace(resized, invariants=cast.invariants)
+    return replace(recast(cast, {word: str(count)}), invariants=cast.invariants)
 
 
 def refuse_unrepeatable(cast: Cast) -> None:

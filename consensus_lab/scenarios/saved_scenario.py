@@ -1,7 +1,4 @@
-"""Saves a run as a Python file that is a scenario for `consensus-lab run` and a test for pytest.
-
-The steps stand in it as text, in the form of a scenario file, so that they can be read and changed.
-"""
+"""Saves a run as a text scenario, or as a Python file with that text, which is also a test for pytest."""
 
 from __future__ import annotations
 
@@ -17,6 +14,7 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World, WorldStep
+from consensus_lab.sim.claim_checker import ClaimChecker
 from consensus_lab.sim.trace_files import portable
 
 FILE = '''"""{title}
@@ -46,17 +44,30 @@ def story(text: str, file: str) -> Scenario:
     return Scenario(read.title, read.cast, read.perform, read.summary, read.seed, read.conditions)
 
 
+def scenario_text(
+    title: str,
+    start: World,
+    steps: Sequence[WorldStep],
+    narration: Mapping[int, Sequence[str]] | None = None,
+    folder: Path | None = None,
+) -> str:
+    """The text of a scenario file in this folder. Raises BadInput for a run that would not go the same way again."""
+    refuse_unrepeatable(start.cast)
+    folder = (folder or Path()).absolute()
+    script = "\n".join(_lines(title, start, steps, narration or {}, folder)) + "\n"
+    again = story(script, str(folder / "saved.txt")).perform()
+    if again.failure or [step.outcome for step in again.trace] != [step.outcome for step in steps]:
+        raise BadInput(f"it would not go the same way again: {again.failure or 'a step has other effects'}")
+    return script
+
+
 def python_text(
     title: str, start: World, steps: Sequence[WorldStep], narration: Mapping[int, Sequence[str]], path: Path
 ) -> str:
     """The file for `path`. Raises BadInput for a run that would not go the same way again."""
-    refuse_unrepeatable(start.cast)
-    script = "\n".join(_lines(title, start, steps, narration, path.absolute().parent)) + "\n"
+    script = scenario_text(title, start, steps, narration, path.parent)
     if '"""' in script:
         raise BadInput("it contains three quotation marks in a row, so it cannot stand in a Python file")
-    again = story(script, str(path)).perform()
-    if not again.succeeded:
-        raise BadInput(f"it would not go the same way again: {again.failure or again.unexpected}")
     heading, name = (one_line(text).replace("\\", "\\\\") for text in (title, path.name))  # they stand in a docstring
     return FILE.format(title=heading, name=name, script=script, function=path.stem.replace("-", "_"))
 
@@ -71,16 +82,18 @@ def _lines(
         yield f"cast: {write_parameters(header.cast)}"
     yield f"invariants: {', '.join(claim.name for claim in start.cast.invariants) or 'all'}"
     yield ""
-    for number in range(len(steps) + 1):
+    checker, violated = ClaimChecker(start.cast), set[str]()
+    for number, world in enumerate([start, *(step.world for step in steps)]):
+        names = [violation.invariant.name for violation in checker.violations(world)]
+        yield from (f"expect violated {name}" for name in names if name not in violated)
+        violated.update(names)
         yield from (f"> {' '.join(sentence.split())}" for sentence in narration.get(number, ()))
         yield from (str(step.choice) for step in steps[number : number + 1])
     yield from _expectations(start.cast, steps[-1].world if steps else start)
 
 
 def _expectations(cast: Cast, end: World) -> Iterator[str]:
-    """The end of the run: the decisions and the violated invariants."""
-    for violation in end.violations():
-        yield f"expect violated {violation.invariant.name}"
+    """The decisions at the end of the run."""
     for node in cast.addresses:
         decided = [decision.value for decision in end.decisions if decision.node == node]
         yield f"expect {node} decided {render(decided[-1])}" if decided else f"expect {node} undecided"

@@ -1,0 +1,213 @@
+"""What a viewer can do to a run besides faults: type a request, add a client, change a vote, start a new ballot.
+
+Some of these need another cast. No world is ever patched for that: the same steps are taken again from the start of the
+new cast, and each must have the same effects as before. So the result is a run of the real protocol, which a scenario
+file can repeat, and the past on the board stays true.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.notation import render
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.catalogue import NO_REQUESTS, recast, settings_of, words_of
+from consensus_lab.scenarios.free.boards import MOST, has_parts_for_two
+from consensus_lab.scenarios.free.typed import FORMS, cleaned, request_of
+from consensus_lab.scenarios.script_runner import switched_on
+from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim import Deliver, Impossible, Partition, RuleFailed, Submit, World, WorldStep
+from consensus_lab.sim.reading import USAGE, BadChoice, read_choice
+
+COLOURS = ("red", "blue", "green", "pink", "gold", "grey", "teal", "lime", "plum", "white")
+OVER = ("CLOSED", "EXPIRED_SESSION", "AUTH_FAILED")
+
+
+class Experiment(NamedTuple):
+    text: str  # for a menu, and as the name of its branch
+    name: str = ""  # the same in every language, for a link
+    parameters: tuple[tuple[str, str], ...] = ()  # those of the cast that change
+    choices: tuple[str, ...] = ()  # the steps that follow, as lines of a scenario
+    refusal: str = ""  # why it cannot be done now
+    keep: int | None = None  # with a refusal: it could still be done after this number of steps
+    note: str = ""  # to be said afterwards, because the picture does not show it
+
+
+def experiments(start: World, steps: Sequence[WorldStep]) -> list[Experiment]:
+    """All that fit this protocol, also those that come too late after these steps."""
+    world = steps[-1].world if steps else start
+    return [*_votes(world, steps), *_new_ballots(world, steps), _one_more(world, steps)]
+
+
+def carry_out(
+    experiment: Experiment, start: World, steps: Sequence[WorldStep]
+) -> tuple[World, list[WorldStep], list[WorldStep]]:
+    """The first world of the new run, its steps up to the experiment, and those of the experiment. Raises BadInput."""
+    if experiment.refusal and experiment.keep is None:
+        raise BadInput(experiment.refusal)
+    kept, new = list(steps[: experiment.keep]), list[WorldStep]()
+    try:
+        with rule_limit():
+            if experiment.parameters:
+                start, kept = _in_other_cast(recast(start.cast, dict(experiment.parameters)), start.cast, kept)
+            world = kept[-1].world if kept else start
+            for line in experiment.choices:
+                new.append(world.step(read_choice(line, world, words_of(world.cast))))
+                world = new[-1].world
+    except (Impossible, BadChoice, RuleFailed) as error:
+        raise _refused(error) from None
+    return start, kept, new
+
+
+def _refused(error: Exception) -> BadInput:
+    reason = error.reason if isinstance(error, Impossible) else str(error)
+    return BadInput(tr("That cannot be done: {reason}.", reason=translated(reason)))
+
+
+def _in_other_cast(cast: Cast, old: Cast, steps: Sequence[WorldStep]) -> tuple[World, list[WorldStep]]:
+    start = world = switched_on(cast.claiming(*old.invariants))
+    added, again = frozenset(cast.addresses) - {*old.addresses}, []
+    for step in steps:
+        choice = step.choice
+        if isinstance(choice, Partition):  # a new client is on the side with the most servers
+            roles = {cast.processes[node].role for node in added}
+            larger = max(choice.sides, key=lambda side: sum(cast.processes[node].role not in roles for node in side))
+            choice = Partition(tuple(side | added if side is larger else side for side in choice.sides))
+        again.append(world.step(choice, step.now))
+        world = again[-1].world
+        if again[-1].outcome != step.outcome:
+            raise BadInput(tr("That would change what has happened already. Go back to the start first."))
+    return start, again
+
+
+# -- a typed line ------------------------------------------------------------------------------------------------------
+
+
+def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) -> Experiment:
+    """A request for a node or for the `newcomer`, or a step such as ``cut n1 -> n2``. Raises BadInput.
+
+    Whoever types the first request wants to see that one, so the cast's own requests are turned off then. In Paxos any
+    typed value does that, because Validity takes the requests of a cast for all values that were proposed.
+    """
+    text, world = cleaned(text), steps[-1].world if steps else start
+    verb, first, *_ = *text.replace("->", " ").split(), "", ""
+    if verb in USAGE and first in (*world.machines, "all"):
+        return Experiment(text, choices=(text,))
+    cast, parameters = world.cast, dict[str, str]()
+    if node == newcomer(cast):
+        parameters = dict([*_one_more(world, steps).parameters, NO_REQUESTS])
+        world = switched_on(recast(cast, parameters))
+    elif node not in world.machines:
+        raise BadInput(tr("The requests of this protocol carry no value."))
+    elif cast.requests and cast.protocol in FORMS and not cast.source and (_proposers(cast) or not _made(steps)):
+        parameters = dict([NO_REQUESTS])
+    try:
+        line = str(request_of(text, node, world, steps))
+    except Impossible as error:
+        raise _refused(error) from None
+    return Experiment(f"{node}: {text}", "", tuple(parameters.items()), (line,), note=in_vain(world, node))
+
+
+def in_vain(world: World, node: Address) -> str:
+    """Why a request to this node will start nothing, if that is known. Else empty."""
+    process = world.processes.get(node)
+    if node not in _proposers(world.cast):
+        is_over = world.cast.protocol == "zookeeper" and getattr(getattr(process, "state", None), "name", "") in OVER
+        return tr("The session of {node} is over, so it sends nothing. Add a client.", node=node) if is_over else ""
+    if (chosen := getattr(process, "chosen", None)) is not None:
+        said = "{node} knows that {value} is chosen, and only replies with that. A new proposer would start a ballot."
+        return tr(said, node=node, value=chosen)
+    if getattr(process, "value", None) is not None or getattr(process, "proposal", None):
+        return tr("{node} keeps the first value that it was asked for. A new proposer would try yours.", node=node)
+    return ""
+
+
+def _made(steps: Sequence[WorldStep]) -> list[Submit]:
+    return [step.choice for step in steps if isinstance(step.choice, Submit)]
+
+
+# -- votes, ballots and clients ----------------------------------------------------------------------------------------
+
+
+def _votes(world: World, steps: Sequence[WorldStep]) -> Iterator[Experiment]:
+    """Each participant can vote the other way, until the request for its vote has reached it."""
+    unwilling = settings_of(world.cast).get("unwilling")
+    for node, process in world.cast.processes.items():
+        if unwilling is None or not hasattr(process, "willing"):
+            continue
+        is_yes = node in unwilling
+        note = "{node} will vote yes when it is asked." if is_yes else "{node} will vote no when it is asked."
+        vote = Experiment(
+            tr("{node} votes yes" if is_yes else "{node} votes no", node=node),
+            note=tr(note, node=node),
+            name=f"vote {node}",
+            parameters=(("unwilling", "+".join(sorted({*unwilling} ^ {node}))),),
+        )
+        for at, step in enumerate(steps):
+            has_voted = isinstance(step.choice, Deliver) and step.choice.to == node and step.rule == "vote"
+            if has_voted or any(decision.node == node for decision in step.world.decisions):
+                late = "{node} has voted already." if has_voted else "{node} has aborted already."
+                vote = vote._replace(refusal=tr(late, node=node), keep=at)
+                break
+        yield vote
+
+
+def _proposers(cast: Cast) -> list[Address]:
+    if cast.source or cast.protocol not in ("paxos", "voting"):
+        return []
+    kind = words_of(cast)["Propose"]
+    return [node for node, process in cast.processes.items() if process.hears(kind)]
+
+
+def _proposal(node: Address, world: World, steps: Sequence[WorldStep]) -> str:
+    """The request that this proposer has got or will get, or else one for a value that nobody has asked for."""
+    asked = [*((each.to, each.request) for each in _made(steps)), *world.requests]
+    values = [(to, request.value) for to, request in asked if hasattr(request, "value")]
+    unused = next((colour for colour in COLOURS if all(colour != value for _, value in values)), COLOURS[0])
+    return f"submit {node} Propose({render(next((value for to, value in values if to == node), unused))})"
+
+
+def _new_ballots(world: World, steps: Sequence[WorldStep]) -> Iterator[Experiment]:
+    """A proposer starts again when its ballot times out. One that is done does so only if a crash makes it forget."""
+    for node in _proposers(world.cast) if world.cast.protocol == "paxos" else ():
+        machine, ask = world.machines[node], _proposal(node, world, steps)
+        again = Experiment(tr("{node} starts a new ballot", node=node), f"again {node}")
+        woken = (f"resume {node}",) * machine.paused
+        if any(type(armed.timer).__name__ == "Overdue" for armed in machine.timers):
+            yield again._replace(choices=(*woken, f"fire {node} Overdue"))
+        elif machine.up and getattr(world.processes[node], "chosen", None) is None:
+            yield again._replace(choices=(*woken, ask))
+        else:
+            choices = (*[f"crash {node}"] * machine.up, f"recover {node}", ask)
+            yield again._replace(text=tr("{node} restarts and is asked again", node=node), choices=choices)
+
+
+def newcomer(cast: Cast) -> Address | None:
+    """The name of one more proposer, if one can be added. A typed value can go to it."""
+    count = len(_proposers(cast))
+    return f"p{count + 1}" if 0 < count < MOST and "p1" in cast.processes else None
+
+
+def _one_more(world: World, steps: Sequence[WorldStep]) -> Experiment:
+    cast, settings = world.cast, settings_of(world.cast)
+    word = "proposers" if newcomer(cast) else "clients"
+    count = settings.get(word)
+    add = Experiment(tr("add a proposer" if newcomer(cast) else "add a client"), "add")
+    if not isinstance(count, int):
+        return add._replace(refusal=tr("No client can be added to this cast. Submit a request, or start anew."))
+    if count >= MOST or has_parts_for_two(cast) or settings.get("bare") or settings.get("caller"):
+        return add._replace(refusal=tr("This board takes no more than {count} clients.", count=count))
+    more = {word: str(count + 1)}
+    if cast.protocol == "zookeeper":
+        more["late"] = str(settings["late"] + 1)
+        return add._replace(parameters=tuple(more.items()), choices=(f"submit c{count + 1} Connect()",))
+    larger = recast(cast, more)
+    new = [node for node in larger.addresses if node not in cast.processes]
+    asked = [str(Submit(to, request)) for to, request in larger.requests if to in new][:1]
+    if word == "proposers" and not world.requests:
+        more, asked = more | dict([NO_REQUESTS]), [_proposal(new[0], world, steps)]
+    note = "" if asked else tr("{node} is there, and waits for a request.", node=", ".join(new))
+    return add._replace(parameters=tuple(more.items()), choices=tuple(asked), note=note)

@@ -1,0 +1,146 @@
+"""Free boards, typed requests and the experiments that change a cast."""
+
+from __future__ import annotations
+
+import pytest
+
+from consensus_lab.kernel.notation import render
+from consensus_lab.scenarios.catalogue import protocols, scenario_files
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, anew, free_board, size_of, variants
+from consensus_lab.scenarios.free.experiments import carry_out, experiments, typed
+from consensus_lab.scenarios.free.typed import examples, receivers
+from consensus_lab.scenarios.saved_scenario import scenario_text, story
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim.pickers import Seeded, steps_of
+
+
+class Run:
+    def __init__(self, name, nodes=None, **words):
+        played = (load_scenario(name) if "/" in name else free_board(name, nodes, words.items())).perform()
+        self.start, self.steps = played.start, list(played.trace)
+
+    @property
+    def world(self):
+        return self.steps[-1].world if self.steps else self.start
+
+    @property
+    def decided(self):
+        return {render(decision.value) for decision in self.world.decisions}
+
+    def on(self, steps=80):
+        self.steps += steps_of(self.world, Seeded(1), steps=steps)
+        return self
+
+    def offered(self, name):
+        return next(each for each in experiments(self.start, self.steps) if each.name == name)
+
+    def do(self, experiment):
+        self.start, kept, new = carry_out(experiment, self.start, self.steps)
+        self.steps = kept + new
+        return self
+
+    def type(self, text, node=""):
+        return self.do(typed(text, node, self.start, self.steps))
+
+    def is_saved(self):
+        again = story(scenario_text("Mine", self.start, self.steps), "mine.txt").perform()
+        return again.succeeded and [step.choice for step in again.trace] == [step.choice for step in self.steps]
+
+
+def test_every_protocol_has_a_free_board():
+    assert set(protocols()) <= set(FREE_BOARDS)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", FREE_BOARDS)
+def test_a_board_takes_all_that_it_offers_and_is_saved(name):
+    run = Run(name).on()
+    cast = run.start.cast
+    for setting in variants(cast):
+        assert anew(cast, None, [setting.split("=")]).cast.parameters != cast.parameters
+    if not run.offered("add").refusal:
+        assert len(run.do(run.offered("add")).on().world.machines) == len(cast.addresses) + 1
+    for example in examples(cast):
+        assert run.type(example, receivers(run.world)[0]).steps[-1].rule != "no rule"
+        run.on(15)
+    assert not run.world.violations()
+    assert run.is_saved()
+    for nodes in (1, 4, 9) if size_of(cast) else ():
+        other = Run(name, nodes).on(120)
+        assert size_of(other.start.cast).count == nodes
+        assert not other.world.violations()
+
+
+@pytest.mark.long
+@pytest.mark.sample(every=8)
+@pytest.mark.parametrize("name", scenario_files())
+def test_what_a_story_offers_can_be_done(name):
+    run = Run(name)
+    for steps in (run.steps[: min(len(run.steps) // 2, 30)], run.steps[:100]):
+        for each in experiments(run.start, steps):
+            if not each.refusal or each.keep is not None:
+                assert len(carry_out(each, run.start, steps)[1]) == len(steps[: each.keep])
+    if size_of(run.start.cast):
+        assert size_of(anew(run.start.cast, 5).cast).count == 5
+
+
+@pytest.mark.parametrize("value", ["pizza", "饺子", "it's {0}, a|b", "None", "7", "crash test"])
+def test_a_typed_value_replaces_the_default_requests(value):
+    run = Run("paxos").type(value, "p1").on()
+    assert {decision.value for decision in run.world.decisions} == {value}
+    assert run.is_saved()
+
+
+def test_a_typed_value_stays_valid_when_its_proposer_forgets_it():
+    run = Run("paxos").type("pizza", "p1").on().type("crash p1").type("recover p1").type("sushi", "p1").on()
+    assert not any(step.world.violations() for step in run.steps)
+
+
+def test_a_late_value_gives_way_to_the_chosen_one():
+    run = Run("paxos/one-proposer").on()
+    assert "knows that red is chosen" in typed("pizza", "p1", run.start, run.steps).note
+    assert run.type("pizza", "p2").on().world.processes["p2"].proposal.value == "red"
+    before = run.world.processes["p1"].ballot
+    assert run.do(run.offered("again p1")).world.processes["p1"].ballot > before
+
+
+@pytest.mark.parametrize("name", ["two-phase-commit/commits", "three-phase-commit/commits"])
+def test_a_vote_that_was_cast_is_changed_by_going_back(name):
+    run = Run(name)
+    assert run.offered("vote p2").refusal == "p2 has voted already."
+    assert run.do(run.offered("vote p2")).on().decided == {"Abort(T1)"}
+    assert run.is_saved()
+
+
+def test_a_late_client_gets_a_session_and_sees_what_was_written():
+    run = Run("zookeeper").type("create /a 'hi there'", "c1").on(40).type("partition c1 c2 | zk")
+    run.do(run.offered("add")).on(12).type("get /a", "c3").on(12)
+    assert run.world.processes["c3"].data == "hi there"
+
+
+@pytest.mark.parametrize(
+    ("name", "node", "text", "said"),
+    [
+        ("paxos", "p1", "x" * 17, "at most 16"),
+        ("paxos", "p1", "a\x1b[2J", "one line"),
+        ("paxos", "p1", "recover a1", "cannot be done"),
+        ("zab", "n1", "pizza", "Try: add 5"),
+        ("zookeeper", "c1", "rm /a", "create, set"),
+        ("zookeeper", "c1", "create a", "no path"),
+        ("zookeeper", "c1", "create /a b c", "c"),
+        ("zookeeper", "c1", "set /a 'b", "It is written"),
+        ("election", "n1", "pizza", "no value"),
+    ],
+)
+def test_a_wrong_line_is_told_why(name, node, text, said):
+    with pytest.raises(BadInput, match=said):
+        Run(name).type(text, node)
+
+
+@pytest.mark.parametrize(
+    ("name", "nodes", "said"), [("zab", 10**9, "1 to 9"), ("zab", 0, "1 to 9"), ("ping", 3, "same")]
+)
+def test_a_number_of_nodes_has_limits(name, nodes, said):
+    with pytest.raises(BadInput, match=said):
+        free_board(name, nodes)
