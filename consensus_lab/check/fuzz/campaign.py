@@ -129,6 +129,7 @@ class Campaign:
         self.menu = schedule.kinds_for(cast) if schedule else menu
         self.steps = steps
         self.statistics = Statistics()
+        self.learns_first = True  # see `_learn_reads`; it does not pay for a few seeds
         self._claims = ClaimIndex(cast, cast.invariants, cast.eventually)
         self._nodes: NodeEngine = CachedNodes(cast)
         self._must_copy = False  # whether the rules have done something else in place
@@ -157,7 +158,7 @@ class Campaign:
             return Failure(seed, plan.profile, error, tuple(trail))
 
     def _run(self, seeds: Iterable[int], tell: Callable[[Statistics], None] | None) -> Failure | None:
-        if not self.statistics.runs and self.schedule is None:
+        if self.learns_first and not self.statistics.runs and self.schedule is None:
             self._learn_reads()
         begun = time.monotonic() - self.statistics.seconds
         for number, seed in enumerate(seeds):

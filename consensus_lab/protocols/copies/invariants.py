@@ -1,11 +1,13 @@
-"""Three claims: consistency in every state, and an answer for every client or consistency at the end."""
+"""The claims: consistency in every state, and an answer for every client or consistency at the end."""
 
 from __future__ import annotations
+
+from collections import Counter
 
 from consensus_lab.kernel import View, invariant
 from consensus_lab.protocols.copies.consistent import ConsistentCopy
 from consensus_lab.protocols.copies.copy import NOTHING, Copy
-from consensus_lab.protocols.copies.messages import Found, Written
+from consensus_lab.protocols.copies.messages import Found, Read, Write, Written
 
 
 @invariant("LATEST", "a read returns the latest answered write, or a newer one")
@@ -34,6 +36,27 @@ def answered(view: View) -> str | None:
     """Consistent copies claim this. A copy that has crashed has forgotten its client."""
     copies = ((address, process) for address, process in view.processes.items() if isinstance(process, ConsistentCopy))
     return next((f"{address}'s client still waits" for address, copy in copies if copy.writing or copy.reading), None)
+
+
+# A view does not show what was submitted. So the next two are only for runs whose requests are those of the cast.
+
+
+@invariant("FITTING", "a write is answered as a write, and a read as a read")
+def fitting(view: View) -> str | None:
+    asked = Counter((node, type(request)) for node, request in view.cast.requests)
+    given = Counter((node, type(answer)) for node, answer in view.decisions)
+    for node in view.cast.addresses:
+        if given[node, Found] > asked[node, Read]:
+            return f"{node} has answered a read that nobody asked for"
+        if given[node, Written] > asked[node, Write]:
+            return f"{node} has confirmed a write that nobody asked for"
+    return None
+
+
+@invariant("REPLIED", "if nothing fails, every request gets a reply")
+def each_is_answered(view: View) -> str | None:
+    waiting = Counter(node for node, _ in view.cast.requests) - Counter(node for node, _ in view.decisions)
+    return next((f"{address}'s client still waits" for address in waiting if view.undisturbed), None)
 
 
 INVARIANTS = (latest,)

@@ -19,6 +19,7 @@ from typing import Any
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.process import Rule
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.browser.changed_lines import PROBE, RAN, Line, probe_changes
 from consensus_lab.site.browser.editable_rules import Editable, function_in
 from consensus_lab.site.browser.loop_limit import limit_loops
 
@@ -40,7 +41,10 @@ class Edits:
     def __init__(self, rules: Mapping[str, Editable], texts: Mapping[str, str]) -> None:
         """`texts` is like ``{"Acceptor.promise": source}``. Raises BadRule."""
         self._changes: list[tuple[Any, str, Any]] = []  # an object, one of its attributes, and the new value
-        self._marks: list[tuple[type, list[Rule]]] = []  # what the reader's @upon says, with the class that it is in
+        self.marks: list[tuple[type, list[Rule]]] = []  # what the reader's @upon says, with the class that it is in
+        self._undo = ExitStack()
+        self.methods: set[str] = set()
+        self.lines: set[Line] = set()  # those that differ from the original
         for name, text in texts.items():
             self._add(_named(rules, name), text)
 
@@ -50,20 +54,32 @@ class Edits:
     @contextmanager
     def in_force(self) -> Iterator[None]:
         """Let the reader's rules stand in for the originals."""
-        with ExitStack() as undo:
-            for holder, name, value in self._changes:
-                if not isinstance(holder, type):
-                    undo.callback(setattr, holder, name, getattr(holder, name))
-                elif name in vars(holder):
-                    undo.callback(setattr, holder, name, vars(holder)[name])
-                else:
-                    undo.callback(delattr, holder, name)
-                setattr(holder, name, value)
+        with self._undo:
+            self._apply()
             yield
+
+    @contextmanager
+    def suspended(self) -> Iterator[None]:
+        """Inside `in_force`: put the originals back for a while."""
+        self._undo.close()
+        try:
+            yield
+        finally:
+            self._apply()
+
+    def _apply(self) -> None:
+        for holder, name, value in self._changes:
+            if not isinstance(holder, type):
+                self._undo.callback(setattr, holder, name, getattr(holder, name))
+            elif name in vars(holder):
+                self._undo.callback(setattr, holder, name, vars(holder)[name])
+            else:
+                self._undo.callback(delattr, holder, name)
+            setattr(holder, name, value)
 
     def cast(self, cast: Cast) -> Cast:
         """The cast whose processes run each rule for the messages and states that the reader's @upon names."""
-        if not self._marks:
+        if not self.marks:
             return cast
         kinds = {kind: self._marked(kind) for kind in dict.fromkeys(map(type, cast.processes.values()))}
         processes = {address: cast.fresh(address) for address in cast.addresses}
@@ -72,13 +88,15 @@ class Edits:
         return replace(cast, processes=processes)
 
     def _marked(self, kind: type[Process]) -> type[Process]:
-        marks = [rule for owner, rules in self._marks if issubclass(kind, owner) for rule in rules]
+        marks = [rule for owner, rules in self.marks if issubclass(kind, owner) for rule in rules]
         made: Any = type(kind.__name__, (kind,), {"__module__": kind.__module__})
         made.RULES = (*marks, *(rule for rule in kind.RULES if all(rule.method != mark.method for mark in marks)))
         return made if marks else kind
 
     def _add(self, rule: Editable, text: str) -> None:
-        name, written = rule.function.__name__, _read(rule, text)
+        name, (written, lines) = rule.function.__name__, _read(rule, text)
+        self.methods.add(name)
+        self.lines |= lines
         function = function_in(written.get(name))
         if function is None:
             raise BadRule(1, tr("there is no method {name} any more; keep its name", name=name))
@@ -89,7 +107,7 @@ class Edits:
         self._changes += [(rule.owner, each, member) for each, member in written.items() if function_in(member)]
         marks = getattr(function, "upon", [])
         if marks and marks != getattr(rule.function, "upon", []):
-            self._marks.append((rule.owner, [Rule(kind, states, name) for kind, states in marks]))
+            self.marks.append((rule.owner, [Rule(kind, states, name) for kind, states in marks]))
 
 
 def _named(rules: Mapping[str, Editable], name: str) -> Editable:
@@ -100,13 +118,16 @@ def _named(rules: Mapping[str, Editable], name: str) -> Editable:
     return rules.get(name) or alike[0]
 
 
-def _read(rule: Editable, text: str) -> dict[str, Any]:
-    """What a text defines, as the body of a class. It may use every name that the module of the original knows."""
+def _read(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
+    """What a text defines, as the body of a class, and its changed lines. It sees the module of the original."""
+    vars(sys.modules[rule.function.__module__])[PROBE] = RAN.add  # a plain function keeps these globals
     known = dict(vars(sys.modules[rule.function.__module__]))
     body = textwrap.indent(textwrap.dedent(text).rstrip(), "    ") or "    pass"
     linecache.cache[FILE] = (len(text), None, text.splitlines(keepends=True), FILE)
     try:
-        code = compile(ast.increment_lineno(ast.parse(f"class Edited:\n{body}\n", FILE), -1), FILE, "exec")
+        tree: Any = ast.increment_lineno(ast.parse(f"class Edited:\n{body}\n", FILE), -1)
+        lines = probe_changes(rule.name, rule.source, tree.body[0].body)
+        code = compile(tree, FILE, "exec")
         exec(code, known)
     except SyntaxError as error:
         raise BadRule(error.lineno and error.lineno - 1, f"{type(error).__name__}: {error.msg}") from None
@@ -117,7 +138,7 @@ def _read(rule: Editable, text: str) -> dict[str, Any]:
     for function in filter(None, map(function_in, written.values())):
         if function.__code__.co_freevars == ("__class__",) and function.__closure__:
             function.__closure__[0].cell_contents = rule.owner  # so that super() means what it means in the original
-    return written
+    return written, lines
 
 
 def line_in_rule(error: BaseException | None) -> int | None:

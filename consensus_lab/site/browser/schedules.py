@@ -1,37 +1,34 @@
-"""Searches every schedule from a state of a figure on, and says exactly what was judged."""
+"""The button "Check every schedule": searches from a state of a figure on, and says exactly what was judged.
+
+That tells what can happen in this story. Whether an edited rule is right is another question: see `edit_verdict`.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any
 
-from consensus_lab.check import Ruling, Verdict, explore
+from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.claims import Always
 from consensus_lab.kernel import Cast, Invariant, Links
+from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.faults import Resume
 from consensus_lab.sim.moves import Submit
+from consensus_lab.site.browser.edit_verdict import EditCheck, not_to_blame, on_the_board
+from consensus_lab.site.browser.edited_rules import Edits
+from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words
+from consensus_lab.site.browser.trial_plans import trials_for, wrong_answers
+from consensus_lab.site.browser.trials import Exhaustive, Tell
 
-MOST_STATES = 100_000
 LONGEST_SEARCH = 10.0  # seconds
 MOST = 3
 """Of each kind of fault that the panel offers."""
-
-
-class Finding(NamedTuple):
-    """The result, what it rests on, and the run that breaks a claim, with the cast that makes this claim."""
-
-    ruling: str
-    headline: str
-    details: Sequence[str] = ()
-    states: int = 0
-    counterexample: tuple[Cast, Sequence[WorldStep]] | None = None
-    given: int = 0  # the steps of the counterexample that were taken before the search
 
 
 def usual_bound(performance: Performance) -> list[dict[str, Any]]:
@@ -57,9 +54,16 @@ def search(
     start: World,
     steps: Sequence[WorldStep],
     bound: Mapping[str, Any],
-    tell: Callable[[dict[str, Any]], None],
+    tell: Tell,
+    edits: Edits | None = None,
 ) -> Finding:
-    """Search all runs that begin with these steps, and have at most so many further faults."""
+    """Search all runs that begin with these steps, and have at most so many further faults.
+
+    `edits` are in force. Unless steps are given, they are judged on casts and bounds of their own.
+    """
+    check = EditCheck(performance.scenario, edits, tell) if edits else None
+    if check and not steps:
+        return check.finding()
     claims = _claims(start.cast)
     if not claims:
         return Finding(Ruling.NOT_JUDGED.value, _nothing_claimed(start.cast))
@@ -68,7 +72,7 @@ def search(
     if steps and world.violations(claims):
         notes.append(tr("A claim is violated here already, so the search began at the start of the run."))
         world, steps = start, []
-    limits = {"states": MOST_STATES, "seconds": LONGEST_SEARCH, **bound}
+    limits = {"seconds": LONGEST_SEARCH, **bound}
     if world.network.cuts:  # a search knows of cut links only if it may cut one
         limits["cuts"] = limits.get("cuts") or 1
         notes.append(tr("The links that are cut may be repaired at any moment."))
@@ -77,17 +81,37 @@ def search(
         if machine.paused:  # in a search a node may wait for any time, which is all that a pause does
             steps.append((steps[-1].world if steps else start).step(Resume(address)))
     cast = replace(start.cast, invariants=claims, requests=_requests(performance))
-    searched = explore(cast, **limits).after(steps)
-    verdict = searched.judge(Always(claims), lambda done: tell({"states": done.distinct, "depth": done.depth}))
-    finding = _finding(verdict, performance, notes, from_start=not steps)
-    if verdict.ruling is Ruling.FALSIFIED and verdict.story and verdict.story.starts:
-        trace = verdict.story.trace
-        broken = trace[-1].world.violations(claims) if trace else ()
-        headline = broken[0].in_words if broken else finding.headline  # without one, a rule has raised
-        return finding._replace(
-            headline=headline, counterexample=(start.cast.claiming(*claims), trace), given=len(steps)
-        )
-    return finding
+    trial = Exhaustive("", cast, limits, steps)
+    outcome = trial.outcome(cast, tell)
+    if outcome.verdict is None:
+        return Finding(Ruling.NOT_JUDGED.value, outcome.headline or tr("not judged"))
+    notes.append(tr("The nodes: {cast}.", cast=cast_in_words(cast)))
+    if check and outcome.broken and not check.edits.marks and check.unedited(trial, outcome.broken).broken:
+        notes.append(not_to_blame())
+    finding = _finding(outcome.verdict, performance, notes, from_start=not steps)
+    if outcome.broken:
+        run = start.cast.claiming(*claims), outcome.steps
+        return finding._replace(headline=outcome.headline, counterexample=run, given=len(steps))
+    return _unless_weak(finding, performance, edited=bool(edits))
+
+
+def _unless_weak(finding: Finding, performance: Performance, *, edited: bool) -> Finding:
+    """Take the green from a search that came to its end, but shows less than a reader would take it to."""
+    doubts = [tr("To check your rule on casts in which it matters, untick 'from here on'.")] * edited
+    if finding.states < FEWEST_STATES:
+        doubts.append(tr("So little can happen here that the search says nothing about the protocol."))
+    if finding.ruling != Ruling.PROVED.value or not (doubts or performance.violations):
+        return finding
+    return Finding(Ruling.UNDECIDED.value, tr("Not proved, and not refuted."), [*doubts, *finding.details])
+
+
+def cast_named(performance: Performance, name: str) -> Cast:
+    """The cast of a counterexample, by `Finding.cast_name`. Raises BadInput."""
+    methods = {mutant.rule for mutant in wrong_answers(performance.scenario.cast.protocol)}
+    for trial in trials_for(performance.scenario, methods):
+        if trial.name == name:
+            return on_the_board(trial.cast)
+    raise BadInput(tr("this figure has no cast {name}", name=name))
 
 
 def _claims(cast: Cast) -> tuple[Invariant, ...]:

@@ -8,11 +8,12 @@
     constructor(laboratory, kinds) {
       this.laboratory = laboratory;
       this.counts = kinds.map(({ name, count, most }) => Object.assign(lab.element("input", `lab-${name}`), { name, type: "number", min: 0, max: most, value: count }));
-      this.fromHere = Object.assign(lab.element("input"), { type: "checkbox", checked: true });
+      this.fromHere = Object.assign(lab.element("input"), { type: "checkbox" });
       this.check = lab.action("lab-check", lab.tr("Check every schedule"), () => this.search());
       this.verdict = lab.element("div", "lab-verdict");
       this.verdict.setAttribute("role", "status");
-      const start = lab.element("div", "lab-row"), bound = lab.element("div", "lab-row");
+      this.fromHere.addEventListener("change", () => this.searching || this.show());
+      const start = lab.element("div", "lab-row"), bound = this.bound = lab.element("div", "lab-row");
       start.append(this.check, labelled(this.fromHere, lab.tr("from here on")));
       bound.append(lab.tr("With at most:"), ...kinds.map(({ words }, index) => labelled(this.counts[index], words)));
       this.box = lab.element("div", "lab-schedules");
@@ -23,7 +24,9 @@
       if (this.searching) return lab.python.end(lab.tr("The search was stopped. It proves nothing."));
       for (const field of this.counts) field.value = Math.min(Math.max(Math.round(field.value) || 0, 0), field.max);
       const bound = Object.fromEntries(this.counts.map((field) => [field.name, Number(field.value)]));
-      const tell = ({ states, depth }) => this.show({ headline: lab.tr("{count} states, {depth} steps deep …", { count: states.toLocaleString("en"), depth }) });
+      const tell = ({ states, depth, trial, trials }) => this.show({ headline: trial
+        ? lab.tr("Test {trial} of {trials} …", { trial, trials })
+        : lab.tr("{count} states, {depth} steps deep …", { count: states.toLocaleString("en"), depth }) });
       this.searching = true;
       this.check.textContent = lab.tr("Stop");
       this.show({ headline: lab.tr("Searching …") });
@@ -34,8 +37,11 @@
     }
 
     show({ ruling = "", headline = "", details = [] } = {}) {
+      // An edited rule is checked within bounds of its own, which the verdict names.
+      const ownBounds = Object.keys(this.laboratory.edits).length > 0 && !this.fromHere.checked;
+      this.bound.style.display = ownBounds ? "none" : "";
       this.verdict.dataset.ruling = ruling;
-      this.verdict.replaceChildren(lab.element("strong", "", `${SIGNS[ruling] || ""} ${headline}`.trim()), lab.element("p", "", details.join(" ")));
+      this.verdict.replaceChildren(lab.element("strong", "", `${SIGNS[ruling] || ""} ${headline}`.trim()), ...(ownBounds ? details : [details.join(" ")]).map((text) => lab.element("p", "", text)));
     }
   }
 

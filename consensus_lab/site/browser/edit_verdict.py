@@ -1,0 +1,158 @@
+"""Judges the rules that a reader has edited, by the trials of `trial_plans`.
+
+The verdict is red if a run breaks a claim. It blames the edit only if the original rules pass the same trial, because
+many figures show a protocol that is wrong on purpose. It is green only if nothing was found, every search of the proof
+came to its end and was not tiny, every changed line ran in one of these searches, and every story still ends as it is
+told. The last condition covers the promises that are no claim of a cast, such as "a peer that knows the decision helps
+out". In all other cases the verdict is neutral, and says what is missing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from consensus_lab.check import Ruling
+from consensus_lab.check.fuzz.replay import Player
+from consensus_lab.kernel import Cast
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.protocols.copies.invariants import fitting
+from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.sim import Pick
+from consensus_lab.site.browser.changed_lines import RAN, Line
+from consensus_lab.site.browser.edited_rules import Edits
+from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words, search_in_words
+from consensus_lab.site.browser.trial_plans import trials_for
+from consensus_lab.site.browser.trials import RAISES, Exhaustive, Known, Outcome, Tell, Trial, claims_of, judging
+
+
+def on_the_board(cast: Cast) -> Cast:
+    """Without the claim that counts the requests of the cast: on the board the reader may add others."""
+    return cast.claiming(*(claim for claim in cast.invariants if claim is not fitting))
+
+
+class EditCheck:
+    """One press of the button. Use it while the edits are in force."""
+
+    def __init__(self, figure: Scenario, edits: Edits, tell: Tell) -> None:
+        self.figure, self.edits, self.tell = figure, edits, tell
+        self.passed: dict[Trial, Outcome] = {}
+        self.inherited: list[tuple[Trial, Outcome]] = []  # failures that the original rules have, too
+        self.ran: set[Line] = set()
+        self.searched: set[Line] = set()  # the lines that ran in a search of the proof
+
+    def finding(self) -> Finding:
+        with self.edits.suspended():
+            trials = list(dict.fromkeys(trials_for(self.figure, self.edits.methods)))
+        for number, trial in enumerate(trials, 1):
+            self.tell({"trial": number, "trials": len(trials)})
+            if _proves(trial) and any(_proves(t) and o.verdict and o.verdict.stopped for t, o in self.passed.items()):
+                continue  # there will be no proof
+            outcome = self._own_outcome(trial)
+            if outcome.broken:
+                return self._shown(trial, outcome, tr("The original rules pass the same test."))
+            self.passed[trial] = outcome
+        if self.inherited:
+            return self._shown(*self.inherited[0], not_to_blame())._replace(inherited=True)
+        for trial, outcome in self.passed.items():
+            if outcome.unmet and not self.unedited(trial, "").unmet:
+                return self._ends_otherwise(trial, outcome)
+        if doubt := self._doubt():
+            return Finding(Ruling.UNDECIDED.value, tr("Not proved, and not refuted."), [doubt, *self._account()])
+        return Finding(Ruling.PROVED.value, translated("proved within this bound"), self._account())
+
+    def _own_outcome(self, trial: Trial) -> Outcome:
+        """The outcome without the claims that the original rules break, too: they must not hide a new mistake."""
+        claims = set(claims_of(trial.cast))
+        if not isinstance(trial, Known):  # other seeds and bounds would find the old mistake again, or miss it by luck
+            claims -= {outcome.broken for earlier, outcome in self.inherited if not isinstance(earlier, Known)}
+        while True:
+            RAN.clear()
+            outcome = trial.outcome(self.edits.cast(judging(trial.cast, claims)), self.tell)
+            self.ran |= RAN
+            self.searched |= RAN if _proves(trial) else set()
+            if not outcome.broken or self.unedited(trial, outcome.broken).broken != outcome.broken:
+                return outcome
+            if trial.name == self.figure.name or trial.name.startswith("cast "):  # others may leave the fault model
+                self.inherited.append((trial, outcome))
+            if outcome.broken == RAISES:
+                return Outcome()
+            claims.remove(outcome.broken)
+
+    def unedited(self, trial: Trial, claim: str) -> Outcome:
+        """What the original rules do in this trial, if only this claim is judged."""
+        if claim not in trial.unedited:
+            with self.edits.suspended():
+                trial.unedited[claim] = trial.outcome(judging(trial.cast, [claim]), self.tell)
+        return trial.unedited[claim]
+
+    def _shown(self, trial: Trial, outcome: Outcome, remark: str) -> Finding:
+        """Shortening leaves out deliveries, which loses messages. So it must not be used on a protocol that assumes
+        that none is lost, nor where it leads to a run in which the original rules fail, too.
+        """
+        cast = self.edits.cast(trial.cast)
+        told = outcome.told(cast, shortened=cast.withstands is None)
+        with self.edits.suspended():
+            player = Player(judging(trial.cast, [outcome.broken]))
+            end = player.world_after(player.exactly([Pick(step.choice, step.now) for step in told.steps]))
+        if end.violations() and (trial, outcome) not in self.inherited:
+            told = outcome.told(cast, shortened=False)
+        run = Player(on_the_board(cast)).exactly([Pick(s.choice, s.now) for s in told.steps]) if told.steps else []
+        steps = [move.step for move in run if move.step]
+        return Finding(
+            Ruling.FALSIFIED.value,
+            told.headline,
+            [tr("Found with {cast}.", cast=cast_in_words(cast)), remark],
+            counterexample=(on_the_board(cast), steps) if steps else None,
+            cast_name=trial.name,
+            board=trial.scenario.board if isinstance(trial, Known) else "",
+        )
+
+    def _ends_otherwise(self, trial: Trial, outcome: Outcome) -> Finding:
+        remark = tr(
+            "With the original rules this run reaches '{goal}', and with yours it does not.", goal=outcome.unmet
+        )
+        headline = tr("Not proved: your change gives this run another outcome.")
+        found = self._shown(trial, outcome._replace(headline=headline), remark)
+        return found._replace(ruling=Ruling.UNDECIDED.value, details=[*found.details, *self._account()])
+
+    def _doubt(self) -> str:
+        """Why the verdict cannot be green, or nothing."""
+        verdicts = [outcome.verdict for trial, outcome in self.passed.items() if _proves(trial)]
+        if missed := self.edits.lines - self.ran:
+            return tr("A part of your change never ran, so nothing is known about it: {lines}.", lines=_lines(missed))
+        if not verdicts or not all(verdict and verdict.proved for verdict in verdicts):
+            return tr("With the faults that matter, there are too many schedules to search them all in a browser.")
+        if missed := self.edits.lines - self.searched:
+            return tr(
+                "A part of your change ran only in single runs, in no full search: {lines}.", lines=_lines(missed)
+            )
+        if any(verdict and verdict.progress.distinct < FEWEST_STATES for verdict in verdicts):
+            return tr("So little can happen here that the search says nothing about the protocol.")
+        return ""
+
+    def _account(self) -> list[str]:
+        """All that was tried without finding a mistake."""
+        searches = [(trial.cast, each.verdict) for trial, each in self.passed.items() if _proves(trial)]
+        cast = next(reversed(self.passed)).cast
+        return [
+            *(search_in_words(searched, verdict) for searched, verdict in searches if verdict and verdict.proved),
+            tr(
+                "Single runs: {known} known schedules, and {runs} random runs with faults.",
+                known=sum(isinstance(trial, Known) for trial in self.passed),
+                runs=f"{sum(outcome.runs for outcome in self.passed.values()):,}",
+            ),
+            tr("Judged: {claims}.", claims=tr(", ").join(claim.name for claim in cast.invariants)),
+            tr("Progress was judged only at the end of the random runs."),
+        ]
+
+
+def not_to_blame() -> str:
+    return tr("The original rules break this claim, too: your change has neither caused nor fixed that.")
+
+
+def _proves(trial: Trial) -> bool:
+    return isinstance(trial, Exhaustive) and trial.proves
+
+
+def _lines(lines: Iterable[Line]) -> str:
+    return tr(", ").join(tr("line {line} of {rule}", line=line, rule=rule) for rule, line in sorted(lines)[:3])

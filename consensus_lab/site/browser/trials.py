@@ -1,0 +1,184 @@
+"""Three ways to try a reader's rules on one cast: a known schedule, random runs, and every schedule within a bound.
+
+Each has a budget of work and not of time, so a slow phone comes to the same verdict as a fast laptop.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from consensus_lab.check import Ruling, Verdict, explore
+from consensus_lab.check.claims import Always
+from consensus_lab.check.engine.search import Progress
+from consensus_lab.check.fuzz import Campaign, Failure, investigate, menu_of
+from consensus_lab.check.fuzz.fault_profile import CALM
+from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.kernel import Cast
+from consensus_lab.language.sentences import in_clauses
+from consensus_lab.mutants.searching import played
+from consensus_lab.scenarios.claims import BadClaim, Claim
+from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.scenarios.script import ScriptError
+from consensus_lab.scenarios.script_runner import CannotStart, Stage, Unmet
+from consensus_lab.sim import Choice, Impossible, Pick, RuleFailed, World, WorldStep
+from consensus_lab.sim.reading import BadChoice
+
+MOST_STATES = 100_000
+MOST_RULE_STEPS = 10_000
+"""Different steps of single nodes in one search. Only a rule whose state grows without end needs as many."""
+MOST_IN_A_LINE = 300
+"""Steps for one line of a script, such as `run until`, which an edit may have made endless."""
+SHORTENING = 1_500
+"""Events that may be played to shorten a counterexample."""
+RAISES = "a rule raises"
+"""It stands for the name of a claim."""
+
+Tell = Callable[[dict[str, Any]], None]
+
+
+class Outcome(NamedTuple):
+    """`broken` names the claim that failed, and `unmet` what a script expected in vain. `steps` lead there."""
+
+    broken: str = ""
+    headline: str = ""
+    steps: Sequence[WorldStep] = ()
+    unmet: str = ""
+    runs: int = 0
+    verdict: Verdict | None = None
+    failure: Failure | None = None  # if it is set, `told` makes the headline and the steps from it
+
+    def told(self, cast: Cast, *, shortened: bool) -> Outcome:
+        if self.failure is None:
+            return self
+        found = investigate(cast, self.failure, shrinks=shortened, events=SHORTENING)
+        return self._replace(headline=" ".join(found.heading.split()), steps=found.story.trace)
+
+
+@dataclass(eq=False)
+class Trial(ABC):
+    """`name` finds the cast again, for a link to a counterexample."""
+
+    name: str
+    cast: Cast
+    unedited: dict[str, Outcome] = field(default_factory=dict, init=False)  # by the one claim that was judged
+
+    def outcome(self, cast: Cast, tell: Tell) -> Outcome:
+        """Try the rules in force. `cast` is this trial's, perhaps with fewer claims or with the reader's classes."""
+        try:
+            return self._try(cast, tell)
+        except (RuleFailed, CannotStart) as error:
+            return Outcome(RAISES, in_clauses(str(error)))
+
+    @abstractmethod
+    def _try(self, cast: Cast, tell: Tell) -> Outcome: ...
+
+
+def claims_of(cast: Cast) -> list[str]:
+    return [claim.name for claim in (*cast.invariants, *cast.eventually)]
+
+
+def judging(cast: Cast, names: Collection[str]) -> Cast:
+    """The cast with only these of its claims."""
+    always, at_last = (tuple(c for c in claims if c.name in names) for claims in (cast.invariants, cast.eventually))
+    return replace(cast, invariants=always, eventually=at_last)
+
+
+@dataclass(eq=False)
+class Known(Trial):
+    """A story, or the script that refutes one of the wrong answers."""
+
+    scenario: Scenario
+
+    def _try(self, cast: Cast, tell: Tell) -> Outcome:
+        stage = _LenientStage(cast, self.scenario.picker(), self.scenario.words, MOST_IN_A_LINE, MOST_IN_A_LINE)
+        try:
+            self.scenario.script(stage)
+        except Exception as error:  # a story in Python may rely on anything that the original rules do
+            raised = error.__cause__ if isinstance(error, ScriptError) else error
+            if isinstance(raised, RuleFailed) and not stage.violations:
+                return Outcome(RAISES, in_clauses(str(raised)), stage.steps)
+        if not stage.violations:
+            return Outcome() if stage.announced else stage.missed  # such a story should end otherwise after a fix
+        last, violation = stage.violations[0]
+        trail = tuple(Pick(step.choice, step.now) for step in stage.steps[: last + 1])
+        return Outcome(violation.invariant.name, failure=Failure(0, CALM, ClaimFailed(violation), trail))
+
+
+class _LenientStage(Stage):
+    """Skips the lines that the edit has made impossible, because the rest of the script may still break a claim."""
+
+    missed = Outcome()
+
+    def take(self, choice: Choice | str) -> None:
+        with suppress(Impossible, BadChoice):
+            super().take(choice)
+
+    def run(self, **how: Any) -> None:
+        self._noting(super().run, **how)
+
+    def expect(self, claim: Claim | str) -> None:
+        self._noting(super().expect, claim=claim)
+
+    def _noting(self, line: Callable[..., None], **arguments: Any) -> None:
+        if self.violations or len(self.steps) > 2 * MOST_IN_A_LINE:
+            raise Unmet("the rest of the script adds nothing")
+        try:
+            line(**arguments)
+        except (Unmet, BadClaim) as error:
+            if not self.missed.unmet:
+                self.missed = Outcome(steps=self.steps[:], unmet=getattr(error, "claim", ""))
+
+
+@dataclass(eq=False)
+class Random(Trial):
+    """Seeded runs. They alone judge progress: at their end all faults are repaired, and the nodes must finish."""
+
+    events: int
+    faults: bool = True
+    first_seed: int = 1
+
+    def _try(self, cast: Cast, tell: Tell) -> Outcome:
+        campaign = Campaign(cast, menu_of(cast) if self.faults else ())
+        campaign.learns_first = False
+        seeds = range(self.first_seed, self.first_seed + self.events // 10)
+        failure = campaign.run(seeds, events=self.events)
+        if failure is None:
+            return Outcome(runs=campaign.statistics.runs)
+        error = failure.error
+        return Outcome(error.violation.invariant.name if isinstance(error, ClaimFailed) else RAISES, failure=failure)
+
+
+@dataclass(eq=False)
+class Exhaustive(Trial):
+    """Every schedule within `bound`, from the end of `after`: a script, or steps. Only one that `proves` counts for
+    a green verdict. The others are cut to fit one mistake.
+    """
+
+    bound: Mapping[str, Any]
+    after: str | Sequence[WorldStep] = ()
+    proves: bool = False
+
+    def _try(self, cast: Cast, tell: Tell) -> Outcome:
+        def going_on(done: Progress) -> None:
+            tell({"states": done.distinct, "depth": done.depth})
+            if self.name and done.steps > MOST_RULE_STEPS:
+                raise KeyboardInterrupt
+
+        if not cast.invariants:
+            return Outcome()
+        try:
+            steps = played(cast, self.after) if isinstance(self.after, str) else self.after
+            searched = explore(cast, **{"states": MOST_STATES, "engine": "python", **self.bound}).after(steps)
+        except (ScriptError, Impossible):
+            return Outcome()
+        verdict = searched.judge(Always(cast.invariants), going_on)
+        if verdict.ruling is not Ruling.FALSIFIED or verdict.story is None:
+            return Outcome(verdict=verdict)
+        trace = verdict.story.trace
+        for violation in (trace[-1].world if trace else World.of(cast)).violations():
+            return Outcome(violation.invariant.name, violation.in_words, trace, verdict=verdict)
+        return Outcome(RAISES, in_clauses(verdict.finding), trace, verdict=verdict)
