@@ -1,14 +1,19 @@
-"""Says one sentence about a round of any protocol. A protocol's own `say` comes first."""
+"""Says what happens in a round of any protocol: its faults, what arrives, the results, and what is lost.
+
+A protocol's own `say` or `Wording` comes before the general words. `kernel.facts` joins the facts into sentences.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from consensus_lab.board.rounds import LATE, Round, content_of
-from consensus_lab.board.style import Style
-from consensus_lab.kernel import CLIENT, Decide
+from consensus_lab.board.rounds import Round, content_of
+from consensus_lab.board.style import Style, facts_of
+from consensus_lab.kernel import CLIENT, Disconnected, Force, View
 from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.facts import DETAIL, RESULT, ROOM, Arrival, Fact, called, fact, new_decisions, told
 from consensus_lab.kernel.picture import Delivery, Event, Names
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
@@ -29,33 +34,37 @@ from consensus_lab.sim.faults import (
 )
 from consensus_lab.sim.step_sentences import opening
 
-MOST_KINDS = 3
-"""A sentence counts the messages of a round, if it has more different ones than this."""
+MOST_NAMED = 2
+"""A sentence counts records and a node's decisions, if it has more of them than this."""
 
 
 def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: World, style: Style) -> str:
     """What happened in a round, and what was lost in it. `steps` are those of the whole run."""
     if one.sentence:
         return translated(one.sentence)
-    taken = [steps[number] for number in one.numbers]
-    shown = [steps[number] for number in one.shown] or [step for step in taken if not isinstance(step.choice, Sync)]
-    faults = [step.choice for step in shown if step.choice.fault or content_of(step.choice) is None]
-    lost = [choice for choice in faults if isinstance(choice, Drop)]
-    deliveries = tuple(_delivery(step) for step in shown if isinstance(step.choice, Deliver | Fire | Submit))
-    sentences = [of_faults([fault for fault in faults if not isinstance(fault, Drop)])]
-    if deliveries and not sentences[0]:
-        event = _event(deliveries, before, after, one.kind if one.is_phase else "")
-        if one.kind == LATE and len({type(each.message) for each in deliveries}) > 1:
-            what = _what(each.message for each in deliveries)
-            sentences = [tr("Late messages arrive: {what}.", what=what), _decisions(taken)]
-        else:
-            sentences = [style.say(event) or (_general(event, shown, taken) if one.shown else tr("Time passes."))]
-    elif sentences[0]:
-        sentences.append(_decisions(taken))
-    if not shown:
-        who = _names(step.choice.actor for step in taken)
-        sentences = [tr("The {who:disk|disks} of {who} {who:finishes|finish} writing.", who=who), _decisions(taken)]
-    return joined([*sentences, _losses(lost)])
+    numbers = one.shown or [n for n in one.numbers if not isinstance(steps[n].choice, Sync)] or one.numbers
+    shown = [(steps[n - 1].world if n else before, steps[n]) for n in numbers]
+    arrived = [(world, step) for world, step in shown if isinstance(step.choice, Deliver | Fire | Submit)]
+    arrivals = [_arrival(world, step, before, after) for world, step in arrived]
+    faults = [step.choice for _, step in shown if content_of(step.choice) is None and not isinstance(step.choice, Sync)]
+    facts = [*_of_faults(faults), *(each for world, step in shown for each in _of_disk(world, step, style))]
+    said = style.say(_event(arrivals, before, after, one.kind if one.is_phase else "")) if arrivals else None
+    if said:
+        facts.append(_finished(said))
+    else:
+        of_steps: list[Fact] = []
+        for arrival, (_, step) in zip(arrivals, arrived, strict=True):
+            general = _of_step(arrival, step.choice) if one.shown else ()
+            of_steps += facts_of(style.wording.of_step, arrival) or general
+        facts += sorted(of_steps, key=lambda each: each.weight == RESULT)
+        facts += facts_of(style.wording.of_results or _decisions, before, after)
+    facts += _still_writing([step for _, step in shown], after, style)
+    lost = [step.choice for _, step in shown if isinstance(step.choice, Drop)]
+    losses = [*_of_losses(lost, arrivals)]
+    needed = [each for each in (*facts, *losses) if each.weight > DETAIL]
+    if len(lost) > 1 and told(needed) != told(needed, 2 * ROOM):
+        losses = [fact("{count} messages are lost.", count=len(lost))]
+    return told([*facts, *_of_silent_senders(arrivals, before), *losses]) or tr("Time passes.")
 
 
 def joined(sentences: Iterable[str]) -> str:
@@ -66,138 +75,189 @@ def joined(sentences: Iterable[str]) -> str:
     return text
 
 
-def _delivery(step: WorldStep) -> Delivery:
+def _finished(sentence: str) -> Fact:
+    return Fact("{text}", ("", "", ""), (("text", sentence),), RESULT)
+
+
+def _arrival(world: World, step: WorldStep, before: World, after: World) -> Arrival:
     choice, to = step.choice, str(step.choice.actor)
     sender = choice.sender if isinstance(choice, Deliver) else CLIENT if isinstance(choice, Submit) else to
-    return Delivery(sender, to, content_of(choice), translated(step.refusal) if step.refusal else "")
+    old, new = world.processes.get(to), step.world.processes.get(to)
+    return Arrival(
+        sender, to, content_of(choice), step.refusal and translated(step.refusal), step.asked, old, new, before, after
+    )
 
 
-def _event(deliveries: tuple[Delivery, ...], before: World, after: World, phase: str) -> Event:
+def _event(arrivals: Sequence[Arrival], before: World, after: World, phase: str) -> Event:
+    deliveries = tuple(Delivery(*each[:4]) for each in arrivals)
     message = deliveries[0].message
     alike = [each for each in deliveries if type(each.message) is type(message)]
     order = {node: place for place, node in enumerate((CLIENT, *after.cast.addresses))}
-    senders, receivers = (_names(sorted({each[end] for each in alike}, key=order.__getitem__)) for end in (0, 1))
-    return Event(message, senders, receivers, deliveries, before, after, phase)
+    senders, receivers = (Names(sorted({each[end] for each in alike}, key=order.__getitem__)) for end in (0, 1))
+    return Event(message, senders, receivers, deliveries, before, after, phase, tuple(arrivals))
 
 
-def _general(event: Event, shown: Sequence[WorldStep], taken: Sequence[WorldStep]) -> str:
-    """What arrived, and then its most important result: a refusal, or a decision."""
-    refused = [each for each in event.deliveries if each.refusal]
-    if refused:
-        who = _names(each.to for each in refused if each.refusal == refused[0].refusal)
-        result = tr("{who} {who:refuses|refuse}: {who:it|each} {why}.", who=who, why=refused[0].refusal)
+# -- messages ----------------------------------------------------------------------------------------------------------
+
+
+def _of_step(step: Arrival, choice: Choice) -> Iterator[Fact]:
+    """The general words."""
+    what = _short(step.message)
+    if hasattr(step.message, "arrival"):
+        yield fact("{happened}.", happened=opening(choice, message_text))
+    elif isinstance(step.message, Disconnected):
+        yield step.fact("{who} {who:notices|notice} that the connection to {senders} is gone.")
+    elif isinstance(choice, Fire):
+        yield step.fact("The timer {timer} runs out at {who}.", timer=what)
+    elif isinstance(choice, Submit):
+        yield step.fact("A client sends {message} to {who}.", message=what)
     else:
-        result = _decisions(taken)
-    return joined([_arrival(event, shown[0].choice), result])
+        yield step.fact("{senders} {senders:sends|send} {message} to {who}.", message=what)
+    if step.refusal:
+        yield step.fact("{who} {who:refuses|refuse}: {who:it|each} {why}.", why=step.refusal)
 
 
-def _arrival(event: Event, first: Choice) -> str:
-    senders, receivers, count = event.senders, event.receivers, len(event.deliveries)
-    what = _what(each.message for each in event.deliveries if type(each.message) is type(event.message))
-    if event.phase and len({type(each.message) for each in event.deliveries}) > 1:
-        who = _names(sorted({end for each in event.deliveries for end in each[:2]}))
-        return tr("{who} {who:goes|go} through the {phase}.", who=who, phase=translated(event.phase))
-    if count == 1 and hasattr(event.message, "arrival"):
-        return tr("{happened}.", happened=opening(first, message_text))
-    if isinstance(first, Fire):
-        return tr("The timer {what} runs out at {who}.", what=what, who=receivers)
-    if isinstance(first, Submit):
-        return tr("A client sends {what} to {who}.", what=what, who=receivers)
-    if any(sender not in event.before.processes for sender in senders):
-        return tr("{what} from {senders} reaches {receivers}.", what=what, senders=senders, receivers=receivers)
-    if set(senders) == set(receivers):
-        if all(each.sender == each.to for each in event.deliveries):
-            return tr("{who} {who:sends|send} {what} to {who:itself|themselves}.", who=senders, what=what)
-        return tr("{who} send each other {what}.", who=senders, what=what)
-    return tr("{senders} {senders:sends|send} {what} to {receivers}.", senders=senders, what=what, receivers=receivers)
+def _decisions(before: View, after: View) -> Iterator[Fact]:
+    decided = new_decisions(before, after)
+    counts = Counter(node for node, _ in decided)
+    for node, value in decided:
+        if hasattr(value, "announcement"):
+            yield fact("{happened}.", happened=f"{called(node)} {value.announcement()}")
+        elif counts[node] <= MOST_NAMED:
+            yield fact("{who} {who:decides|decide} {what}.", RESULT, who=node, what=message_text(value))
+        else:
+            yield fact("{who} {who:makes|make} {count} decisions.", who=node, count=counts[node])
 
 
-def _decisions(taken: Sequence[WorldStep]) -> str:
-    decided = [
-        (step.choice.actor, effect.value)
-        for step in taken
-        for effect in (*step.asked, *step.freed)
-        if isinstance(effect, Decide) and not any(effect is held for held in step.held)
-    ]
-    if decided and all(hasattr(value, "announcement") for _, value in decided):
-        return tr("{happened}.", happened=tr("; ").join(f"{node} {value.announcement()}" for node, value in decided))
-    if len(texts := {message_text(value) for _, value in decided}) != 1:
-        return ""
-    who = _names(sorted(str(node) for node, _ in decided))
-    return tr("{who} {who:decides|decide} {what}.", who=who, what=texts.pop())
+def _of_silent_senders(arrivals: Sequence[Arrival], before: World) -> Iterator[Fact]:
+    """A message is told when it arrives, so a node that is drawn as down or paused may seem to speak."""
+    for step in arrivals:
+        machine = before.machines.get(step.sender)
+        if machine and not machine.running and not isinstance(step.message, Disconnected):
+            if machine.up:
+                yield step.fact("What comes from {senders} was sent before the pause.", DETAIL)
+            else:
+                yield step.fact("What comes from {senders} was sent before the crash.", DETAIL)
 
 
-def _what(messages: Iterable[Any]) -> str:
-    """One message with its facts; of different ones their kinds."""
-    texts = _names(map(message_text, messages))
-    kinds = _names(text.partition(" ")[0] for text in texts)
-    if len(kinds) > MOST_KINDS:
-        return tr("{count} kinds of message", count=len(kinds))
-    return str(texts if len(texts) == 1 else kinds)
+def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival]) -> Iterator[Fact]:
+    arrived = {(each.sender, each.to, type(each.message)) for each in arrivals}
+    for drop in lost:
+        values = {"senders": drop.sender, "who": drop.to, "kind": type(drop.message).__name__}
+        if (drop.sender, drop.to, type(drop.message)) in arrived:
+            yield fact("Another {kind} message from {senders} never reaches {who}.", **values)
+        else:
+            yield fact(
+                "The {kind} {senders:message|messages} from {senders} never {senders:reaches|reach} {who}.", **values
+            )
 
 
-def _losses(lost: Sequence[Drop]) -> str:
-    if not lost:
-        return ""
-    what, who = _what(drop.message for drop in lost), _names(sorted(drop.to for drop in lost))
-    if len({type(drop.message) for drop in lost}) > 1:
-        return tr("Lost on the way: {what}.", what=what)
-    return tr("{what} never reaches {who}.", what=what, who=who)
+# -- disks -------------------------------------------------------------------------------------------------------------
+
+
+def _of_disk(before: World, step: WorldStep, style: Style) -> Iterator[Fact]:
+    """Which records reach the disk in a sync or at the last moment before a crash, and which the crash loses."""
+    if not isinstance(step.choice, Crash | Sync):
+        return
+    who = step.choice.node
+    waiting = before.machines[who].unwritten
+    count = len(step.world.machines[who].disk.records) - len(before.machines[who].disk.records)
+    saved, lost = _records(waiting[:count], style), _records(waiting[count:], style)
+    if isinstance(step.choice, Sync):
+        yield fact("{who} now {who:has|have} {records} on disk.", who=who, records=saved)
+        return
+    if lost:
+        yield fact("{who} {who:loses|lose} what was not on disk yet: {records}.", RESULT, who=who, records=lost)
+    if saved:
+        yield fact("Just before that, {who} got {records} onto disk.", who=who, records=saved)
+    if not waiting:
+        yield fact("{who} {who:keeps|keep} only what is on disk.", DETAIL, who=who)
+
+
+def _still_writing(steps: Sequence[WorldStep], after: World, style: Style) -> Iterator[Fact]:
+    """The records that these steps have forced, and that are not on disk at the end of their round."""
+    forced = [(step.choice.actor, each.record) for step in steps for each in step.asked if isinstance(each, Force)]
+    for who, machine in after.machines.items():
+        if records := _records([record for record in machine.unwritten if (who, record) in forced], style):
+            yield fact("{who} {who:is|are} still writing {records} to disk.", who=who, records=records)
+
+
+def _records(records: Sequence[Any], style: Style) -> str:
+    texts = [style.record(each) or tr("the record {record}", record=_short(each)) for each in records]
+    texts = list(dict.fromkeys(texts))
+    if len(texts) > MOST_NAMED:
+        return tr("{first} and {count} more records", first=texts[0], count=len(texts) - 1)
+    return str(Names(texts))
+
+
+def _short(message: Any) -> str:
+    """A message is named without its fields if these would fill half a line."""
+    text = message_text(message)
+    return text if len(text) < ROOM // 4 else type(message).__name__
+
+
+# -- faults ------------------------------------------------------------------------------------------------------------
 
 
 def of_faults(faults: Sequence[Choice]) -> str:
-    """The faults of one round, which are of one kind."""
-    if not faults:
-        return ""
-    who = _names(fault.actor for fault in faults)
-    match faults[-1]:
-        case Crash():
-            return tr("{who} {who:crashes|crash}. Only what is on {who:its disk|their disks} is left.", who=who)
-        case Recover():
-            return tr("{who} {who:starts|start} again with what is on {who:its disk|their disks}.", who=who)
-        case Wipe():
-            return tr("{who} {who:loses its disk|lose their disks}.", who=who)
-        case Pause():
-            return tr("{who} {who:pauses|pause}, as in a long garbage collection.", who=who)
-        case Resume():
-            return tr("{who} {who:wakes|wake} up again.", who=who)
-        case Delay() | Duplicate():
-            some = [fault for fault in faults if isinstance(fault, Delay | Duplicate)]
-            what, to = _what(fault.message for fault in some), _names(fault.to for fault in some)
-            return tr(
-                "The network holds up {what} to {who}."
-                if isinstance(some[0], Delay)
-                else "The network copies {what} to {who}.",
-                what=what,
-                who=to,
-            )
-        case Partition():
-            return tr("The network splits.")
+    """Some faults and repairs as sentences."""
+    return told(_of_faults(faults))
+
+
+def _of_faults(faults: Sequence[Choice]) -> Iterator[Fact]:
+    for fault in faults:
+        who = fault.actor
+        match fault:
+            case Crash():
+                yield fact("{who} {who:crashes|crash}.", who=who)
+            case Recover():
+                yield fact("{who} {who:starts|start} again with what is on {who:its disk|their disks}.", who=who)
+            case Wipe():
+                yield fact("{who} {who:loses its disk|lose their disks}.", who=who)
+            case Pause():
+                yield fact("{who} {who:pauses|pause}, as in a long garbage collection.", who=who)
+            case Resume():
+                yield fact("{who} {who:wakes|wake} up again.", who=who)
+            case Delay() | Duplicate():
+                yield fact(
+                    "The network holds up the {kind} {senders:message|messages} from {senders} to {who}."
+                    if isinstance(fault, Delay)
+                    else "The network duplicates the {kind} {senders:message|messages} from {senders} to {who}.",
+                    kind=type(fault.message).__name__,
+                    senders=fault.sender,
+                    who=fault.to,
+                )
+            case _:
+                yield _of_network(fault, faults)
+
+
+def _of_network(fault: Choice, faults: Sequence[Choice]) -> Fact:
+    match fault:
+        case Partition(sides):
+            side = Names(map(called, sorted(min(reversed(sides), key=len, default=()))))
+            return fact("The network splits, and cuts off {side}." if side else "The network splits.", side=side)
         case HealAll():
-            return tr("The network is whole again.")
-    return _of_links(faults)
+            return fact("The network is whole again.")
+        case Cut() | Heal() | Reset():
+            return _of_link(fault, faults)
+    return fact("{happened}.", happened=opening(fault, message_text))
 
 
-def _of_links(faults: Sequence[Choice]) -> str:
-    ends = {frozenset((fault.sender, fault.to)) for fault in faults if isinstance(fault, Cut | Heal | Reset)}
-    last = faults[-1]
-    if len(ends) > 1 and isinstance(last, Cut | Heal):
-        return tr("Several links are cut." if isinstance(last, Cut) else "Several links work again.")
-    if len(ends) > 1 and isinstance(last, Reset):
-        return tr("Several connections break.")
-    if isinstance(last, Reset):
-        return tr("The connection between {one} and {other} breaks.", one=last.sender, other=last.to)
-    if len(ends) == 1 < len(faults) and isinstance(last, Cut | Heal):
-        return tr(
-            "{one} and {other} are cut off from each other."
-            if isinstance(last, Cut)
-            else "{one} and {other} can talk again.",
-            one=last.to,
-            other=last.sender,
+def _of_link(fault: Cut | Heal | Reset, faults: Sequence[Choice]) -> Fact:
+    """A link that fails in both directions is told once."""
+    ends = {"senders": fault.sender, "who": fault.to}
+    if isinstance(fault, Reset):
+        return fact("{senders} {senders:loses|lose} the connection to {who}.", **ends)
+    back, is_cut = type(fault)(fault.to, fault.sender), isinstance(fault, Cut)
+    if back not in faults:
+        return fact(
+            "Messages from {senders} no longer reach {who}."
+            if is_cut
+            else "Messages from {senders} reach {who} again.",
+            **ends,
         )
-    happened = tr("; ").join(dict.fromkeys(opening(fault, message_text) for fault in faults))
-    return tr("{happened}.", happened=happened.replace("the link", "The link", happened.startswith("the link")))
-
-
-def _names(names: Iterable[Any]) -> Names:
-    return Names(dict.fromkeys(map(str, names)))
+    if faults.index(back) < faults.index(fault):
+        return _of_link(back, faults)
+    return fact(
+        "{senders} {senders:is|are} cut off from {who}." if is_cut else "{senders} can talk to {who} again.", **ends
+    )

@@ -4,6 +4,7 @@
 - ``phase(message)`` gives several kinds of message and timer one name, so that they make one round. `QUIET` means that
   they get no round, and None that the kind has its own.
 - ``say(event)`` returns the sentence of a round; see `kernel.picture.Event`.
+- ``WORDING`` gives facts about single steps instead, from which the sentence is built; see `kernel.facts`.
 
 They stand beside ``cast`` in a protocol's file, or in the module ``board`` of its package. They only draw, so an
 error in one of them stops nothing: the general picture or sentence is shown instead.
@@ -14,7 +15,7 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import ModuleType
 from typing import Any, NamedTuple
 
@@ -22,6 +23,7 @@ from consensus_lab.board.default import default_board
 from consensus_lab.board.well_formed import well_formed
 from consensus_lab.kernel import Cast, View
 from consensus_lab.kernel.cast import protocol_reference
+from consensus_lab.kernel.facts import Fact, Wording
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.picture import Board, Chip, Event
 from consensus_lab.language.sentences import tr
@@ -39,6 +41,7 @@ class Style(NamedTuple):
     boards: Mapping[str, Callable[[View], Board]]
     phases: Callable[[Any], str | None] | None = None
     says: Callable[[Event], str | None] | None = None
+    wording: Wording = Wording()
 
     def board(self, name: str, view: View) -> Board:
         """The board of this name. If it fails, the default board with a note that says why."""
@@ -57,6 +60,10 @@ class Style(NamedTuple):
         """The protocol's own sentence for a round, if it has one."""
         return _text_of(self.says, event)
 
+    def record(self, record: Any) -> str | None:
+        """The protocol's own words for a record of a journal, if it has some."""
+        return _text_of(self.wording.of_record, record)
+
 
 def style_of(cast: Cast) -> Style:
     """Each function from the first place that has it. A cast with stand-ins gets none: they cannot read those."""
@@ -67,12 +74,14 @@ def style_of(cast: Cast) -> Style:
     def first(name: str) -> Any:
         return next((found for home in homes if callable(found := getattr(home, name, None))), None)
 
+    wording = next((found for home in homes if isinstance(found := getattr(home, "WORDING", None), Wording)), Wording())
+    say = None if first("say") == wording.say else first("say")
     for home in homes:
         if isinstance(several := getattr(home, "BOARDS", None), Mapping) and several:
-            return Style(several, first("phase"), first("say"))
+            return Style(several, first("phase"), say, wording)
         if callable(one := getattr(home, "board", None)):
-            return Style({"state": one}, first("phase"), first("say"))
-    return Style({"state": default_board}, first("phase"), first("say"))
+            return Style({"state": one}, first("phase"), say, wording)
+    return Style({"state": default_board}, first("phase"), say, wording)
 
 
 def _homes(cast: Cast) -> Iterator[Any]:
@@ -86,6 +95,14 @@ def _homes(cast: Cast) -> Iterator[Any]:
         inner = f"{found.__name__}.board" if is_package else ""
         yield importlib.import_module(inner) if inner and importlib.util.find_spec(inner) else found
     yield from (sys.modules.get(type(process).__module__) for process in cast.processes.values())
+
+
+def facts_of(function: Callable[..., Iterable[Fact]] | None, *arguments: Any) -> list[Fact]:
+    """What a function of a `Wording` says. It may fail on the processes of a student, and then says nothing."""
+    try:
+        return list(function(*arguments)) if function else []
+    except FAILURES:
+        return []
 
 
 def _text_of(function: Callable[[Any], str | None] | None, argument: Any) -> str | None:

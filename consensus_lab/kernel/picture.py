@@ -11,7 +11,7 @@ Colour never stands alone: the word and the look of a chip say the same without 
 ``ink``, ``grey``      what matters now, and what does not
 ``red blue green``     the values of these names. Without such values: ``green`` is a success, ``red`` a failure
 ``amber``              something that is held or waits: a lock, a queue, a watch that fires
-``teal violet pink``   things that only need telling apart, such as epochs; see `tone_number`
+``teal violet pink``   things that only need telling apart, such as epochs; so do ``olive`` and ``brown``
 =====================  ==========================================================================================
 """
 
@@ -25,14 +25,17 @@ from consensus_lab.kernel.message import Address
 from consensus_lab.language.sentences import tr
 
 if TYPE_CHECKING:
+    from consensus_lab.kernel.facts import Arrival
     from consensus_lab.kernel.invariant import Decision, View
     from consensus_lab.kernel.process import Process
 
-Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet", "pink"]
+Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet", "pink", "olive", "brown"]
 Look = Literal["plain", "dashed", "hollow", "solid", "gone"]
 Path = tuple[str, ...]
 
 COLOUR_WORD = re.compile(r"(?<![A-Za-z0-9_])(red|blue|green)(?![A-Za-z0-9_])")
+PENCIL = "✎"
+"""Marks what a node has only in its memory so far."""
 QUIET = "quiet"
 """The phase of messages and timers that get no round of their own, such as pings."""
 
@@ -170,6 +173,7 @@ class Event(NamedTuple):
     before: View
     after: View
     phase: str = ""  # the name of the phase, if the round is one
+    steps: tuple[Arrival, ...] = ()  # the deliveries again, each with what it did to its receiver
 
     @property
     def messages(self) -> list[Any]:
@@ -195,7 +199,7 @@ def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:
 
 def tone_number(number: int) -> Tone:
     """A tone for an epoch or a ballot. Neighbours differ, and 0 is grey."""
-    tones: tuple[Tone, ...] = ("pink", "teal", "violet")
+    tones: tuple[Tone, ...] = ("brown", "teal", "violet", "pink", "olive")
     return tones[number % len(tones)] if number else "grey"
 
 
@@ -203,6 +207,17 @@ def remembered(view: View) -> dict[Address, Any]:
     """All processes, in the order of the cast. One that is down is as its journal would bring it back."""
     up = view.processes
     return {address: up[address] if address in up else _restored(view, address) for address in view.cast.addresses}
+
+
+def unwritten(view: View, node: Address) -> tuple[Any, ...]:
+    """The records that a node has written, and that are not on its disk yet. A crash now would lose them."""
+    machines = getattr(view, "machines", None)
+    return tuple(machines[node].unwritten) if machines else ()
+
+
+def not_on_disk(chip: Chip) -> Chip:
+    """The same words for something that a crash can still undo. It has neither the colour nor the box of a result."""
+    return Chip(f"{PENCIL} {chip.text}", "amber", "plain" if chip.look == "plain" else "dashed")
 
 
 def _restored(view: View, address: Address) -> Process:

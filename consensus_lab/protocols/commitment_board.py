@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, Names, remembered
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, called, fact, new_decisions
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.commitment import Abort, Begin, Commit, Prepared
 
@@ -14,23 +16,32 @@ VOTE, DATA, OUTCOME = range(3)
 
 def board(view: View, promise: type = Prepared) -> Board:
     """`promise` is the record of a vote yes. A participant that is down is shown as its disk has it."""
-    processes, cells = remembered(view), {}
+    processes = remembered(view)
+    cells: dict[tuple[str, int], Chip] = {}
     rows = tuple(me for me, process in processes.items() if process.role == "participant")
     for me in rows:
-        process, state = processes[me], processes[me].state.name
-        if state in ("READY", "PRECOMMIT") or any(isinstance(record, promise) for record in view.journal(me)):
-            cells[me, VOTE] = Chip(tr("yes"), "green", "hollow")
-        elif state == "ABORT" and not process.willing:
-            cells[me, VOTE] = Chip(tr("no"), "red", "hollow")
-        cells[me, DATA] = Chip(tr("locked"), "amber", "hollow") if process.lock else Chip(tr("free"), "grey")
-        if state != "INIT":
-            cells[me, OUTCOME] = _outcome(state)
+        cells |= {(me, column): chip for column, chip in _row(view, me, processes[me], promise)}
     badges = {
         me: _of_participant(process) if me in rows else _of_coordinator(view, me, process)
         for me, process in processes.items()
     }
     columns = {key: Column(Chip(head, "grey")) for key, head in enumerate((tr("vote"), tr("data"), tr("outcome")))}
     return Board(badges, Grid(rows, columns, cells, blocked_in=OUTCOME), _on_disk(view, processes, rows))
+
+
+def _row(view: View, me: Address, process: Any, promise: type) -> Iterator[tuple[int, Chip]]:
+    """A participant that aborts before it has voted yes counts as a no, whether it has been asked or not."""
+    state, waiting = process.state.name, {type(record) for record in unwritten(view, me)}
+    yes, no = Chip(tr("yes"), "green", "hollow"), Chip(tr("counts as no" if process.willing else "no"), "red", "hollow")
+    if promise in waiting:
+        yield VOTE, not_on_disk(yes)
+    elif state in ("READY", "PRECOMMIT") or any(isinstance(record, promise) for record in view.journal(me)):
+        yield VOTE, yes
+    elif state == "ABORT":
+        yield VOTE, not_on_disk(no) if waiting else no
+    yield DATA, Chip(tr("locked"), "amber", "hollow") if process.lock else Chip(tr("free"), "grey")
+    if state != "INIT":
+        yield OUTCOME, not_on_disk(_outcome(state)) if waiting - {promise} else _outcome(state)
 
 
 def _outcome(state: str) -> Chip:
@@ -48,7 +59,10 @@ def _of_participant(process: Any) -> Chip:
 def _of_coordinator(view: View, me: Address, process: Any) -> Chip:
     """A coordinator that has ended a transaction may forget its decision; the board does not."""
     state = process.state.name
-    verdict = process.verdict or (dict(view.decisions).get(me) if state == "DONE" else None)
+    announced, waiting = dict(view.decisions).get(me), unwritten(view, me)
+    verdict = process.verdict or (announced if state == "DONE" else None)
+    if waiting and not announced and (verdict or state == "PRECOMMIT"):
+        return not_on_disk(Chip(word_for(verdict) if verdict else "precommit"))
     if verdict:
         return Chip("commit", "green") if isinstance(verdict, Commit) else Chip("abort", "red")
     if (state == "WAIT" and not getattr(process, "promises", None)) or (state == "INIT" and _votes(process)):
@@ -68,12 +82,11 @@ def _on_disk(view: View, processes: dict[Address, Any], rows: tuple[Address, ...
     down = [me for me in processes if me not in rows and me not in view.processes]
     if not down:
         return Chip()
-    verdict = processes[down[0]].verdict
+    node = called(down[0])
+    verdict = next((record for record in view.journal(down[0]) if isinstance(record, Commit | Abort)), None)
     if verdict is None:
-        return Chip(tr("The disk of {node} holds no decision.", node=down[0]), "grey")
-    return Chip(
-        tr("The disk of {node} holds the decision: {verdict}.", node=down[0], verdict=word_for(verdict)), "grey"
-    )
+        return Chip(tr("The disk of {node} holds no decision.", node=node))
+    return Chip(tr("The disk of {node} holds the decision: {verdict}.", node=node, verdict=word_for(verdict)))
 
 
 def word_for(verdict: Any) -> str:
@@ -81,66 +94,95 @@ def word_for(verdict: Any) -> str:
     return "commit" if isinstance(verdict, Commit) else "abort"
 
 
-def say(event: Event, happened: str | None) -> str | None:
-    """What has happened, and who has decided in that round. The messages of all commit protocols are described here."""
-    who = event.receivers
-    match event.message:
+def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
+    """The messages that have the same names in two and in three phases. `m` is the module with them."""
+    match step.message:
         case Begin(tx):
-            happened = event.tr("A client asks {who} to commit the transaction {tx}", tx=tx)
+            yield step.fact("A client asks {who} to commit the transaction {tx}.", tx=tx)
+        case m.Yes():
+            yield step.fact("{senders} {senders:votes|vote} yes.")
+            yield from (*_unaware(step), *too_late(step))
+        case m.No():
+            yield step.fact("{senders} {senders:votes|vote} no.")
+        case Commit() | Abort() if _at_first(step) == step.new.state.name:
+            yield step.fact(
+                "{senders} {senders:tells|tell} {who} the decision: {verdict}.", verdict=word_for(step.message)
+            )
+            yield from too_late(step)
         case Commit() | Abort():
-            text = event.tr("{senders} {senders:tells|tell} {who} the decision")
-            happened = text if _deciders(event) else tr("{text}: {verdict}", text=text, verdict=word_for(event.message))
-    if happened is None:
-        return None
-    deciders = _deciders(event)
-    if not deciders:
-        return tr("{happened}.", happened=happened)
-    results = (
-        tr("{who} {who:commits|commit}" if verdict == "commit" else "{who} {who:aborts|abort}", who=nodes)
-        for verdict, nodes in deciders.items()
-    )
-    if list(deciders.values()) == [who] and who[0] in happened:
-        if "commit" in deciders:
-            return event.tr("{happened}, and {who:it commits|they commit}.", happened=happened)
-        return event.tr("{happened}, and {who:it aborts|they abort}.", happened=happened)
-    return tr("{happened}. {results}.", happened=happened, results=Names(results))
-
-
-def _deciders(event: Event) -> dict[str, Names]:
-    """The nodes that decide for the first time in this round, by their decision."""
-    earlier, fresh = dict(event.before.decisions), dict(event.after.decisions)
-    nodes = [node for node in event.after.cast.addresses if node in fresh and node not in earlier]
-    verdicts = dict.fromkeys(word_for(fresh[node]) for node in nodes)
-    return {verdict: Names(node for node in nodes if word_for(fresh[node]) == verdict) for verdict in verdicts}
-
-
-def of_both(event: Event, m: Any) -> str | None:
-    """The messages and timers that have the same names in two and in three phases. `m` is the module with them."""
-    senders, who = event.senders, event.receivers
-    match event.message:
-        case m.Yes() | m.No():
-            return _votes_in(event, m.Yes, m.No)
+            yield step.fact("{who} {who:hears|hear} the decision from {senders}.")
         case m.Ack():
-            return event.tr("{senders} {senders:acknowledges|acknowledge} the decision")
-        case m.DecisionRequest() if set(senders) == set(who):
-            return event.tr("{senders} ask each other for the decision")
+            yield step.fact("{senders} {senders:acknowledges|acknowledge} the decision.")
         case m.DecisionRequest():
-            return event.tr("{senders} {senders:asks|ask} {who} for the decision")
-    waits = {
-        m.VotesOverdue: event.tr("{who} {who:has|have} waited too long for a vote"),
-        m.AcksOverdue: event.tr("{who} misses an acknowledgement, and sends the decision again"),
-        m.RequestOverdue: event.tr("{who} {who:has|have} waited too long to be asked"),
-        m.DecisionOverdue: event.tr("{who} {who:has|have} waited too long, and {who:asks|ask} for the decision"),
-    }
-    return waits.get(type(event.message))
+            yield step.fact("{senders} {senders:asks|ask} {who} for the decision.")
+            yield from _unaware(step)
+            if not step.effects:
+                yield step.fact("{who} {who:does|do} not know the decision.", DETAIL)
+    yield from _of_timers(step, m)
 
 
-def _votes_in(event: Event, yes: type, no: type) -> str:
-    """Who votes how, for the messages `yes` and `no` of a protocol."""
-    agree, refuse = (
-        Names(sorted({each.sender for each in event.deliveries if isinstance(each.message, kind)}))
-        for kind in (yes, no)
-    )
-    if agree and refuse:
-        return tr("{agree} {agree:votes|vote} yes, but {refuse} {refuse:votes|vote} no", agree=agree, refuse=refuse)
-    return tr("{who} {who:votes|vote} yes", who=agree) if agree else tr("{who} {who:votes|vote} no", who=refuse)
+def _of_timers(step: Arrival, m: Any) -> Iterator[Fact]:
+    match step.message:
+        case m.VotesOverdue():
+            yield step.fact("{who} {who:has|have} waited too long for a vote.")
+        case m.AcksOverdue() if step.effects:
+            yield step.fact("{who} is missing an acknowledgement, and sends the decision again.")
+        case m.RequestOverdue():
+            yield step.fact("{who} {who:has|have} waited too long to be asked.")
+        case m.DecisionOverdue() if step.effects:
+            yield step.fact("{who} {who:has|have} waited too long, and {who:asks|ask} for the decision.")
+
+
+def asked_to_vote(step: Arrival, no: type) -> Iterator[Fact]:
+    """The first phase at a participant."""
+    yield step.fact("{senders} {senders:asks|ask} {who} to vote.")
+    yield from too_late(step)
+    if step.old.state.name == "INIT" and step.sends(no):
+        yield step.fact("{who} cannot commit.")
+
+
+def too_late(step: Arrival) -> Iterator[Fact]:
+    """Why a message changes nothing."""
+    if _at_first(step) == "COMMIT":
+        yield step.fact("{who} {who:has|have} already decided to commit.")
+    elif _at_first(step) == "ABORT":
+        yield step.fact("{who} {who:has|have} already decided to abort.")
+
+
+def _at_first(step: Arrival) -> str:
+    """The receiver's state when the round began: the messages of one round count as simultaneous."""
+    process: Any = step.before.processes.get(step.to, step.old)
+    return str(process.state.name)
+
+
+def _unaware(step: Arrival) -> Iterator[Fact]:
+    if step.old.state.name == "INIT" and step.old.role == "participant":
+        yield step.fact("{who} {who:has|have} not voted yet.")
+    elif step.old.state.name == "INIT" and not hasattr(step.old, "promised"):
+        yield step.fact("{who} {who:does|do} not remember this transaction.")
+
+
+def of_results(before: View, after: View) -> Iterator[Fact]:
+    """A node that starts again announces the decision on its disk once more, but does not decide again."""
+    for who, verdict in new_decisions(before, after):
+        if verdict in before.journal(who) and who not in before.processes:
+            yield fact("{who} {who:finds|find} {record} there.", RESULT, who=who, record=of_record(verdict))
+        elif isinstance(verdict, Commit):
+            yield fact("{who} {who:commits|commit}.", RESULT, who=who)
+        else:
+            yield fact("{who} {who:aborts|abort}.", RESULT, who=who)
+
+
+def of_record(record: Any) -> str | None:
+    """By the name of its class, because each protocol has its own classes."""
+    return {
+        "Commit": tr('the decision "commit"'),
+        "Abort": tr('the decision "abort"'),
+        "Prepared": tr("the undo and redo record"),
+        "Promised": tr("the yes vote"),
+        "PreCommit": "PreCommit",
+        "End": tr("the note that the transaction has ended"),
+        "Collecting": tr("the note that the voting has begun"),
+        "Accept": tr("the votes"),
+        "Prepare": tr("a promise"),
+    }.get(type(record).__name__)

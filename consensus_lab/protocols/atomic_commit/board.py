@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid
+from consensus_lab.kernel.facts import Arrival, Fact, Wording
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.protocols.atomic_commit.invariants import unwilling_in
 from consensus_lab.protocols.atomic_commit.messages import Begin, Commit
@@ -29,8 +32,10 @@ def board(view: View) -> Board:
     return Board({}, Grid(servers, {key: Column(Chip(head, "grey")) for key, head in enumerate(heads)}, cells))
 
 
-def say(event: Event) -> str | None:
-    """The protocol's own rounds get the general sentences."""
-    if isinstance(event.message, Begin):
-        return event.tr("A client asks {who} to commit the transaction.")
-    return None
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    """The protocol's own messages get the general sentences."""
+    if isinstance(step.message, Begin):
+        yield step.fact("A client asks {who} to commit the transaction.")
+
+
+WORDING = Wording(_of_step)

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, Look, remembered, tone_number
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.picture import (
+    Board,
+    Chip,
+    Column,
+    Grid,
+    Look,
+    remembered,
+    tone_number,
+)
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.clocks.messages import Deposit, Double, Reached, Stamped
 
@@ -55,21 +65,26 @@ def phase(message: Any) -> str | None:
     return f"Stamped {message.time}.{message.origin}" if isinstance(message, Stamped) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    who = event.receivers
-    match event.message:
-        case Deposit(amount) if len(who) == 1:
-            return event.tr("A client asks {who} to add {amount}.", amount=amount)
-        case Double() if len(who) == 1:
-            return event.tr("A client asks {who} to double the balance.")
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case Deposit(amount):
+            yield step.fact("A client asks {who} to add {amount}.", amount=amount)
+        case Double():
+            yield step.fact("A client asks {who} to double the balance.")
         case Stamped(time, origin, command):
-            return event.tr(
+            yield step.fact(
                 "{who} {who:receives|receive} the command {command}, which {origin} sent at time {time}.",
                 command=_short(command),
                 origin=origin,
                 time=time,
             )
         case Reached():
-            return tr("The replicas tell each other how far their clocks have come.")
-    return None
+            yield step.fact("{senders} {senders:tells|tell} {who} the time.")
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    for who, balance in dict(new_decisions(before, after)).items():
+        yield fact("The balance at {who} is now {balance}.", RESULT, who=who, balance=balance)
+
+
+WORDING = Wording(_of_step, _of_results)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
-from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, remembered, tone_of
+from consensus_lab.kernel import Decide, View
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.copies.messages import (
     Found,
@@ -26,12 +28,13 @@ VALUE, VERSION, ANSWER = range(3)
 def board(view: View) -> Board:
     """A value is hollow while only one copy has it."""
     copies, cells, badges = remembered(view), {}, {}
-    agree = len({copy.version for copy in copies.values()}) == 1
+    agree = len({copy.version for copy in copies.values()}) == 1 and not any(unwritten(view, me) for me in copies)
     for me, copy in copies.items():
         version = copy.version
         cells[me, VALUE] = Chip(tr("empty"), "grey")
         if version.number:
-            cells[me, VALUE] = Chip(str(version.value), tone_of(version.value), "solid" if agree else "hollow")
+            value = Chip(str(version.value), tone_of(version.value), "solid" if agree else "hollow")
+            cells[me, VALUE] = not_on_disk(value) if unwritten(view, me) else value
             cells[me, VERSION] = Chip(f"{version.number}.{version.node}", "grey")
         is_waiting = getattr(copy, "writing", None) or getattr(copy, "reading", False)
         badges[me] = Chip(tr("waits"), "amber") if is_waiting else Chip(tr("copy"), "grey")
@@ -53,51 +56,42 @@ def _answer(answer: Any) -> Chip:
     return Chip(tr("unavailable"), "amber")
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    return _of_clients(event) or _of_copies(event)
-
-
-def _of_clients(event: Event) -> str | None:
-    who = event.receivers
-    answered = [node for node, _ in event.decisions]
-    match event.message:
-        case Write() | Read() if answered and isinstance(dict(event.after.decisions)[answered[0]], Unavailable):
-            return event.tr("Another client asks {who}, which is busy and turns it away.")
-        case Write(value) if len(who) == 1:
-            return event.tr(
-                "A client writes {value} at {who}, and gets its answer at once."
-                if answered
-                else "A client writes {value} at {who}.",
-                value=value,
-            )
-        case Write():
-            return tr("Two clients write at the same time, one at each copy.")
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case Write() | Read() if Decide(Unavailable()) in step.effects:
+            yield step.fact("Another client asks {who}, which {who:is|are} still busy.")
+        case Write(value):
+            yield step.fact("A client writes {value} at {who}.", value=value)
         case Read():
-            return event.tr(
-                "A client reads at {who}, and gets its answer at once." if answered else "A client reads at {who}."
-            )
-    return None
+            yield step.fact("A client reads at {who}.")
+    yield from _of_copies(step)
 
 
-def _of_copies(event: Event) -> str | None:
-    who = event.receivers
-    other, answered = event.senders, bool(event.decisions)
-    match event.message:
-        case Put(version) if len(who) == 1:
-            return event.tr("{other} sends {value} to {who}.", other=other, value=version.value)
-        case Put():
-            return tr("The copies send each other their values, and each keeps the newer one.")
-        case Kept() if answered:
-            return event.tr("{other} confirms the write, and {who} answers its client.", other=other)
+def _of_copies(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case Put(version) | Have(version) if version.number:
+            yield step.fact("{senders} {senders:sends|send} {value} to {who}.", value=version.value)
+            if step.new.version != version:
+                yield step.fact(
+                    "{who} {who:keeps|keep} {value}, whose version is higher.", RESULT, value=step.new.version.value
+                )
+        case Put() | Have():
+            yield step.fact("{senders} {senders:has|have} no value to report.")
         case Kept():
-            return tr("{other} {other:confirms|confirm} the write.", other=other)
+            yield step.fact("{senders} {senders:confirms|confirm} the write.")
         case Get():
-            return event.tr("{other} {other:asks|ask} {who} for the newest value.", other=other)
-        case Have() if answered:
-            return event.tr("{other} tells its value, and {who} answers its client.", other=other)
-        case OtherOverdue() if answered:
-            return event.tr("{who} {who:has|have} waited in vain, and {who:gives|give} up.")
+            yield step.fact("{senders} {senders:asks|ask} {who} for the newest value.")
+        case OtherOverdue() if step.sends(Put):
+            yield step.fact("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
         case OtherOverdue():
-            return event.tr("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
-    return None
+            yield step.fact("{who} {who:has|have} waited in vain.")
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    for who, answer in new_decisions(before, after):
+        said = tr("done") if isinstance(answer, Written) else _answer(answer).text
+        said = answer.version.value if isinstance(answer, Found) and answer.version.number else said
+        yield fact('{who} {who:answers|answer} "{answer}".', RESULT, who=who, answer=said)
+
+
+WORDING = Wording(_of_step, _of_results, lambda version: str(version.value))

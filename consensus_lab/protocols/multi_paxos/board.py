@@ -6,13 +6,23 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, Names, remembered, tone_of
+from consensus_lab.kernel.picture import (
+    Board,
+    Chip,
+    Column,
+    Grid,
+    Look,
+    Names,
+    not_on_disk,
+    remembered,
+    tone_of,
+)
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
-from consensus_lab.protocols.multi_paxos.messages import Accept, Command, Returned, State
-from consensus_lab.protocols.multi_paxos.sentences import in_short, phase, say
+from consensus_lab.protocols.multi_paxos.messages import Accept, Command, Returned, State, in_short
+from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say
 
-__all__ = ["board", "phase", "say"]
+__all__ = ["WORDING", "board", "phase", "say"]
 
 MOST_SLOTS = 12
 RECENT = 200
@@ -31,7 +41,7 @@ def board(view: View) -> Board:
         cells |= {(me, slot): chip for slot in slots if (chip := _cell(processes[me], slot, on_disk, mixed)).text}
     columns = {slot: _column(slot, [processes[me] for me in rows]) for slot in slots}
     badges = {me: _of_server(each) if me in rows else _of_client(view, me, each) for me, each in processes.items()}
-    looks: dict[Look, str] = {"dashed": tr("in memory"), "hollow": tr("voted"), "solid": tr("known to be chosen")}
+    looks: dict[Look, str] = {"hollow": tr("voted"), "solid": tr("known to be chosen")}
     return Board(
         badges, Grid(rows, columns, cells), _stores(view), tuple(Chip(text, look=look) for look, text in looks.items())
     )
@@ -68,7 +78,8 @@ def _cell(server: Any, slot: int, on_disk: list[Accept], mixed: set[int]) -> Chi
     if slot in server.decisions:
         return _command(server.decisions[slot], "solid")
     if vote := server.votes.get(slot):
-        chip = _command(vote.command, "hollow" if vote in on_disk else "dashed")
+        chip = _command(vote.command, "hollow")
+        chip = chip if vote in on_disk else not_on_disk(chip)
         return chip._replace(text=f"{chip.text} {brief(vote.ballot)}") if slot in mixed else chip
     return Chip(tr("hole") if slot < _last_slot(server) else "", "amber")
 
@@ -82,7 +93,7 @@ def _of_server(server: Any) -> Chip:
         has_lease = hasattr(server, "holds_lease") and server.holds_lease()
         return Chip(tr("★ lease") if has_lease else tr("★ leads"))
     if server.state is State.PREPARING:
-        return Chip(tr("candidate"), "amber")
+        return Chip(tr("tries {ballot}", ballot=brief(server.ballot)), "amber")
     return Chip(tr("follows"), "grey")
 
 
@@ -90,7 +101,7 @@ def _of_client(view: View, me: Address, client: Any) -> Chip:
     if client.request:
         return Chip(tr("waits"), "amber")
     returned = (value for node, value in list(view.decisions)[-RECENT:] if node == me and isinstance(value, Returned))
-    results = [value.reply.result for value in returned]
-    if not results or results[-1] is None:
+    results = [result_of(value.request, value.reply) for value in returned]
+    if not results or not results[-1]:
         return Chip(tr("done") if results else "")
-    return Chip(tr("got {result}", result=brief(results[-1])), tone_of(results[-1]))
+    return Chip(tr("got {result}", result=results[-1]), tone_of(results[-1]))

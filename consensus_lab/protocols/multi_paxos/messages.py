@@ -10,6 +10,8 @@ from enum import Enum
 from typing import Any
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.kernel.display import brief
+from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put
 from consensus_lab.protocols.paxos.messages import BOTTOM, Ballot, Nack
 
@@ -48,6 +50,9 @@ class Request:
     number: int
     operation: Operation
 
+    def on_arrow(self) -> str:
+        return f"Request {in_short(self)}"
+
 
 @message
 class Reply:
@@ -62,6 +67,9 @@ class Reply:
     number: int
     result: Any
     slot: int
+
+    def on_arrow(self) -> str:
+        return "Reply"
 
 
 @message
@@ -118,6 +126,9 @@ class Accept:
     command: Command
     committed: int
 
+    def on_arrow(self) -> str:
+        return f"Accept {in_short(self.command)} ({_where(self.slot, self.ballot)})"
+
 
 @message
 class Snapshot:
@@ -160,6 +171,9 @@ class Accepted:
     ballot: Ballot
     slot: int
 
+    def on_arrow(self) -> str:
+        return f"Accepted ({_where(self.slot, self.ballot)})"
+
 
 @message
 class Commit:
@@ -172,6 +186,9 @@ class Commit:
 
     ballot: Ballot
     committed: int
+
+    def on_arrow(self) -> str:
+        return f"Commit ({_where(self.committed, self.ballot)})"
 
 
 @message
@@ -298,3 +315,24 @@ class GrantEnds:
 
     Chandra, Griesemer and Redstone (2007), section 5.2.
     """
+
+
+# -- on the board ------------------------------------------------------------------------------------------------------
+
+
+def in_short(command: Any) -> str:
+    """A command or an operation: ``x=red``, ``x+1``, ``read x``."""
+    match getattr(command, "operation", command):
+        case Put(key, value):
+            return f"{key}={brief(value)}"
+        case Add(key, amount):
+            return f"{key}{amount:+}"
+        case Get(key):
+            return tr("read {key}", key=key)
+        case Noop():
+            return tr("no-op")
+    return brief(command)
+
+
+def _where(slot: int, ballot: Ballot) -> str:
+    return f"{tr('slot {slot}', slot=slot)}, {brief(ballot)}" if slot else brief(ballot)

@@ -2,27 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterator
 from typing import Any
 
+from consensus_lab.kernel import View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import QUIET, Event, Names
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
+from consensus_lab.kernel.picture import QUIET
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos import messages as m
-
-
-def in_short(command: Any) -> str:
-    """A command or an operation: ``x=red``, ``x+1``, ``read x``."""
-    match getattr(command, "operation", command):
-        case m.Put(key, value):
-            return f"{key}={brief(value)}"
-        case m.Add(key, amount):
-            return f"{key}{amount:+}"
-        case m.Get(key):
-            return tr("read {key}", key=key)
-        case m.Noop():
-            return tr("no-op")
-    return brief(command)
+from consensus_lab.protocols.multi_paxos.messages import in_short
+from consensus_lab.protocols.paxos.sentences import refusal
 
 
 def phase(message: Any) -> str | None:
@@ -31,102 +22,120 @@ def phase(message: Any) -> str | None:
     return QUIET if isinstance(message, heartbeats) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    if any(each.refusal for each in event.deliveries):
-        return None
-    return _of_clients(event) or _of_phase_1(event) or _of_phase_2(event) or _of_heartbeats(event)
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    yield from (*_of_clients(step), *_of_phase_1(step), *_of_phase_2(step), *_of_heartbeats(step), *refusal(step))
 
 
-def _names(texts: Iterable[Any]) -> Names:
-    return Names(dict.fromkeys(map(str, texts)))
-
-
-def _of_clients(event: Event) -> str | None:
-    match event.message:
+def _of_clients(step: Arrival) -> Iterator[Fact]:
+    match step.message:
         case m.Call():
-            return event.tr("{who} {who:gets|get} a job: {what}.", what=_names(map(in_short, event.messages)))
+            yield step.fact("{who} {who:gets|get} a job: {what}.", what=in_short(step.message))
         case m.Request():
-            what = _names(map(in_short, event.messages))
-            return event.tr("{senders} {senders:sends|send} {who} the request {what}.", what=what)
+            yield step.fact("{senders} {senders:sends|send} {who} the request {what}.", what=in_short(step.message))
+            if step.old.state is not m.State.LEADING:
+                yield step.fact("{who} {who:does|do} not lead.", DETAIL)
+        case m.Reply(number=number) if step.old.request and step.old.request.number == number:
+            result = result_of(step.old.request, step.message)
+            yield step.fact("{senders} {senders:answers|answer} {who}: {what}.", what=result or tr("done"))
         case m.Reply():
-            what = _names(tr("done") if reply.result is None else brief(reply.result) for reply in event.messages)
-            return event.tr("{senders} {senders:answers|answer} {who}: {what}.", what=what)
+            yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
         case m.Redirect(_, leader):
-            return event.tr("{senders} {senders:sends|send} {who} on to {leader}.", leader=leader)
+            yield step.fact("{senders} {senders:redirects|redirect} {who} to {leader}.", leader=leader)
         case m.Unanswered():
-            return event.tr("{who} {who:has|have} no answer, and {who:asks|ask} the next server.")
-    return None
+            yield step.fact("{who} {who:has|have} no answer, and {who:asks|ask} the next server.")
 
 
-def _of_phase_1(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
-    match event.message:
+def result_of(request: m.Request, reply: m.Reply) -> str:
+    """Empty for a Put. It returns the old value, which a reader would take for the one that was written."""
+    return "" if isinstance(request.operation, m.Put) else brief(reply.result)
+
+
+def _of_phase_1(step: Arrival) -> Iterator[Fact]:
+    match step.message:
         case m.LeaderSilent():
-            return event.tr("{who} {who:has|have} heard from no leader for a while.")
-        case m.Prepare(ballot, first) if len(senders) == 1:
-            return event.tr(
+            yield step.fact("{who} {who:has|have} heard from no leader for a while.")
+            if step.new.ballot != step.old.ballot:
+                yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
+        case m.Prepare(ballot, first):
+            yield step.fact(
                 "{senders} asks {who} to promise ballot {ballot}, for all slots from {slot} on.",
                 ballot=brief(ballot),
                 slot=first,
             )
-        case m.Promise(ballot) if len(who) == 1:
-            was, now = (getattr(view.processes.get(who[0]), "leads", False) for view in (event.before, event.after))
-            clause = event.tr("{senders} {senders:promises|promise} ballot {ballot}", ballot=brief(ballot))
-            return (
-                event.tr("{clause}. Now {who} leads.", clause=clause)
-                if now and not was
-                else tr("{happened}.", happened=clause)
-            )
+        case m.Promise(ballot, votes):
+            yield step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
+            for vote in votes:
+                yield step.fact(
+                    "{senders} {senders:reports|report} {what:a vote in slot|votes in slots} {what}.",
+                    DETAIL,
+                    what=vote.slot,
+                )
         case m.Nack(_, promised):
-            return event.tr(
+            yield step.fact(
                 "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
             )
-    return None
+    if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
+        yield step.fact("{who} {who:is|are} still bound by a lease.")
 
 
-def _of_phase_2(event: Event) -> str | None:
-    slots = _names(sorted(getattr(message, "slot", 0) for message in event.messages))
-    match event.message:
-        case m.Accept(command=command) if len(slots) == 1:
-            return event.tr("{who} {who:votes|vote} for {what} in slot {slots}.", what=in_short(command), slots=slots)
-        case m.Accept():
-            return event.tr("{who} {who:votes|vote} in the slots {slots}.", slots=slots)
-        case m.Accepted():
-            if applied := _applied(event):
-                return event.tr(
-                    "{who} has a majority of votes, and applies {slots:slot|the slots} {slots}.", slots=applied
-                )
-            return event.tr("{who} {who:counts|count} the {senders:vote|votes} of {senders}.")
+def _of_phase_2(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Accept(_, slot, command) if step.sends(m.Accepted):
+            vote = tr("{command} in slot {slot}", command=in_short(command), slot=slot)
+            yield step.fact("{who} {who:votes|vote} for {what}.", what=vote)
+        case m.Accept(ballot):
+            yield step.fact("{senders} asks {who} to vote in ballot {ballot}.", ballot=brief(ballot))
+        case m.Accepted(_, slot):
+            yield step.fact(
+                "{senders} {senders:confirms|confirm} {what:the vote in slot|the votes in slots} {what}.", what=slot
+            )
+            if slot in step.old.proposals and slot not in step.new.proposals:
+                yield step.fact("{who} {who:has|have} a majority for {what:slot|slots} {what}.", RESULT, what=slot)
         case m.CatchUp(first):
-            return event.tr("{senders} {senders:asks|ask} {who} for the decisions from slot {slot} on.", slot=first)
+            yield step.fact("{senders} {senders:asks|ask} {who} for the decisions from slot {slot} on.", slot=first)
         case m.Decisions():
-            return event.tr("{senders} {senders:sends|send} {who} the missing decisions.")
+            yield step.fact("{senders} {senders:sends|send} {who} the missing decisions.")
         case m.Snapshot(slot):
-            return event.tr("{senders} {senders:sends|send} {who} the snapshot of all up to slot {slot}.", slot=slot)
-    return None
+            yield step.fact("{senders} {senders:sends|send} {who} a snapshot of the log up to slot {slot}.", slot=slot)
 
 
-def _applied(event: Event) -> Names:
-    new = (value for node, value in event.decisions if node in event.receivers)
-    return _names(sorted(value.slot for value in new if isinstance(value, m.Chosen)))
-
-
-def _of_heartbeats(event: Event) -> str | None:
-    commits = [each for each in event.deliveries if isinstance(each.message, m.Commit)]
-    if commits and (slot := max(each.message.committed for each in commits)):
-        leaders, receivers = _names(each.sender for each in commits), _names(sorted(each.to for each in commits))
-        return tr(
-            "{senders} {senders:tells|tell} {who} that all up to slot {slot} is chosen.",
-            senders=leaders,
-            who=receivers,
-            slot=slot,
-        )
-    match event.message:
+def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Commit(_, slot) if slot:
+            yield step.fact("{senders} {senders:tells|tell} {who} that the log is chosen up to slot {slot}.", slot=slot)
         case m.HeartbeatDue() | m.Commit():
-            return event.tr("{senders} {senders:sends|send} a heartbeat.")
+            yield step.fact("{senders} {senders:sends|send} a heartbeat.", DETAIL)
         case m.Confirm():
-            return event.tr("{senders} {senders:asks|ask} {who} whether it still leads.")
+            yield step.fact("{senders} asks {who} whether {leader} still leads.", leader=step.sender)
         case m.Confirmed():
-            return event.tr("{senders} {senders:confirms|confirm} that {who} still leads.")
-    return None
+            yield step.fact("{senders} {senders:confirms|confirm} that {leader} still leads.", leader=step.to)
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    """These may come from heartbeats, which a round does not show."""
+    earlier = ledger.servers(before)
+    for who, new in ledger.servers(after).items():
+        old = earlier.get(who, new)
+        if old.state is not new.state is m.State.LEADING:
+            yield fact("Now {who} {who:leads|lead}.", RESULT, who=who)
+        elif new.state is not old.state is m.State.LEADING:
+            yield fact("{who} {who:has|have} heard of a higher ballot, and {who:steps|step} down.", RESULT, who=who)
+        if new.applied == old.applied + 1:
+            yield fact("{who} {who:applies|apply} slot {slot}.", RESULT, who=who, slot=new.applied)
+        elif new.applied > old.applied:
+            yield fact("{who} {who:applies|apply} the log up to slot {slot}.", RESULT, who=who, slot=new.applied)
+
+
+def _of_record(record: Any) -> str | None:
+    match record:
+        case m.Prepare(ballot):
+            return tr("the promise for {ballot}", ballot=brief(ballot))
+        case m.Accept(command=command):
+            return tr("the vote for {value}", value=in_short(command))
+        case m.Request():
+            return tr("the number of the request")
+    return tr("a snapshot") if isinstance(record, m.Snapshot) else None
+
+
+WORDING = Wording(_of_step, _of_results, _of_record)
+say = WORDING.say

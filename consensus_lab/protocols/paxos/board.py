@@ -9,13 +9,13 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, remembered, tone_of
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Round, State
-from consensus_lab.protocols.paxos.sentences import phase, say
+from consensus_lab.protocols.paxos.sentences import WORDING, phase, say
 
-__all__ = ["board", "phase", "say"]
+__all__ = ["WORDING", "board", "phase", "say"]
 
 Cells = dict[tuple[Address, Ballot], Chip]
 MOST_BALLOTS = 24
@@ -43,9 +43,9 @@ def _row(view: View, me: Address, acceptor: Any, chosen: set[Ballot]) -> Cells:
     """An earlier promise is outbid, not broken: the acceptor still refuses all that is below it."""
     cells: Cells = {}
     if acceptor.promised != BOTTOM:
-        cells[me, acceptor.promised] = Chip(tr("in memory"), "amber", "hollow")
+        cells[me, acceptor.promised] = not_on_disk(Chip(tr("promise"), look="dashed"))
     if acceptor.accepted:
-        cells[me, acceptor.accepted.ballot] = _vote(acceptor.accepted, is_chosen=False)
+        cells[me, acceptor.accepted.ballot] = not_on_disk(_vote(acceptor.accepted, is_chosen=False))
     for record in ledger.history(view, me):
         if isinstance(record, Accept):
             cells[me, record.ballot] = _vote(record, record.ballot in chosen)
@@ -88,14 +88,10 @@ def _meeting(view: View, chosen: set[Ballot]) -> Chip:
     if proposer is None or not earlier:
         return Chip()
     ballot = max(chosen & {*earlier} or earlier)
-    promised, voted = sorted(proposer.promises), sorted(_voters(view, ballot))
-    quorums = tr(
-        "Promises for {new} ({promised}) and votes in {old} ({voted})",
-        new=brief(proposer.ballot),
-        promised=" ".join(promised),
-        old=brief(ballot),
-        voted=" ".join(voted),
-    )
-    if both := Names(me for me in promised if me in voted):
-        return Chip(tr("{quorums} meet in {both}.", quorums=quorums, both=both), "amber")
-    return Chip(tr("{quorums} do not meet.", quorums=quorums), "amber") if ballot in chosen else Chip()
+    ballots = {"new": brief(proposer.ballot), "old": brief(ballot)}
+    if both := Names(sorted(_voters(view, ballot) & set(proposer.promises))):
+        return Chip(
+            tr("{both} voted in {old} and promised {new}, so the two ballots overlap.", both=both, **ballots), "amber"
+        )
+    apart = tr("No promise for {new} came from a voter in {old}: the quorums do not meet.", **ballots)
+    return Chip(apart, "amber") if ballot in chosen else Chip()

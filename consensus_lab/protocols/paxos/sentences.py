@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.kernel import CLIENT, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Event, Names
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos import messages as m
@@ -18,99 +19,122 @@ def phase(message: Any) -> str | None:
     return ballot and f"{type(message).__name__} {brief(ballot)}"
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round. If it has messages of several ballots, the general one says more."""
-    if len({getattr(each.message, "ballot", None) for each in event.deliveries}) > 1:
-        return None
-    return _of_proposers(event) or _of_acceptors(event) or _of_learners(event)
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    yield from (*_of_proposers(step), *_of_acceptors(step), *_of_learners(step))
 
 
-def _of_proposers(event: Event) -> str | None:
-    senders, who = event.senders, event.receivers
-    proposer: Any = event.after.processes.get(who[0])
-    match event.message:
-        case m.Propose(value) if senders == (CLIENT,):
-            values = Names(dict.fromkeys(brief(each.message.value) for each in event.deliveries))
-            return event.tr("{values:A client asks|Clients ask} {who} for {values}.", values=values)
+def _of_proposers(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Propose(value) if step.sender == CLIENT:
+            yield step.fact("{what:A client asks|Clients ask} {who} for {what}.", what=brief(value))
+            for answer in step.sends(m.Decided):
+                yield step.fact("{who} {who:answers|answer} that {value} is chosen.", value=brief(answer.message.value))
         case m.Propose(value):
-            return event.tr("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
-        case m.Promise(ballot):
-            return _promised(event, brief(ballot), proposer)
+            yield step.fact("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
+        case m.Promise():
+            yield from _promised(step)
         case m.Nack(_, promised):
-            return event.tr(
+            yield step.fact(
                 "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
             )
-        case m.Overdue() if len(who) == 1 and proposer:
-            return event.tr("{who} has waited too long, and begins ballot {ballot}.", ballot=brief(proposer.ballot))
-        case m.Overdue():
-            return event.tr("{who} have waited too long, and begin new ballots.")
-    return None
+        case m.Overdue() if step.new.ballot != step.old.ballot:
+            yield step.fact("{who} has waited too long, and begins ballot {ballot}.", ballot=brief(step.new.ballot))
 
 
-def _promised(event: Event, ballot: str, proposer: Any) -> str:
-    who = event.receivers
-    votes = [each.message.accepted for each in event.deliveries if isinstance(each.message, m.Promise)]
-    text = event.tr("{senders} {senders:promises|promise} ballot {ballot}", ballot=ballot)
-    if reported := Names(dict.fromkeys(brief(vote.value) for vote in votes if vote)):
-        text = event.tr("{text}, and {senders:reports|report} {values}", text=text, values=reported)
-    before: Any = event.before.processes.get(who[0])
-    if proposer and before and proposer.proposal and proposer.proposal != before.proposal:
-        return event.tr("{text}. Now {who} proposes {value}.", text=text, value=brief(proposer.proposal.value))
-    return tr("{happened}.", happened=text)
+def _promised(step: Arrival) -> Iterator[Fact]:
+    """The ballot of a reported vote is named, because it decides between two values."""
+    ballot, vote = step.message.ballot, step.message.accepted
+    yield step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
+    if vote:
+        yield step.fact(
+            "{senders} {senders:reports|report} {value} from ballot {ballot}.",
+            value=brief(vote.value),
+            ballot=brief(vote.ballot),
+        )
+    if step.old.ballot > ballot or step.old.state is m.State.IDLE:
+        yield step.fact("{who} {who:has|have} given up that ballot.", DETAIL)
+    for proposal in step.sends(m.Accept):
+        yield step.fact("Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(proposal.message.value))
+    if step.old.state is m.State.PREPARING and step.new.state is m.State.IDLE:
+        yield step.fact("No vote is reported, so {who} {who:has|have} nothing to propose.", RESULT)
 
 
-def _of_acceptors(event: Event) -> str | None:
-    refusing = Names(me for me in event.receivers if _refuses(event, me))
-    willing = Names(me for me in event.receivers if me not in refusing)
-    match event.message:
+def _of_acceptors(step: Arrival) -> Iterator[Fact]:
+    """A student's acceptor may ignore a proposal without saying so."""
+    match step.message:
         case m.Prepare(ballot):
-            asked = event.tr("{senders} asks {who} to promise ballot {ballot}", ballot=brief(ballot))
-        case m.Accept(ballot, value) if willing:
-            asked = tr(
-                "{who} {who:votes|vote} for {value} in ballot {ballot}",
-                who=willing,
+            yield step.fact("{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot))
+            yield from refusal(step)
+        case m.Accept(ballot, value) if step.refusal:
+            yield step.fact(
+                "{who} {who:has|have} promised {promised}, and {who:refuses|refuse} {value} in ballot {ballot}.",
+                promised=brief(step.old.promised),
                 value=brief(value),
                 ballot=brief(ballot),
             )
         case m.Accept(ballot, value):
-            asked = event.tr("{senders} proposes {value} in ballot {ballot}", value=brief(value), ballot=brief(ballot))
-        case _:
-            return None
-    if refusing:
-        return tr("{asked}, but {who} {who:refuses|refuse}.", asked=asked, who=refusing)
-    if isinstance(event.message, m.Accept) and (
-        new := [vote for vote in ledger.chosen(event.after) if vote not in ledger.chosen(event.before)]
-    ):
-        return tr("{asked}: {value} is chosen.", asked=asked, value=brief(new[0].value))
-    return tr("{happened}.", happened=asked)
+            yield step.fact(
+                "{who} {who:votes|vote} for {value} in ballot {ballot}."
+                if step.new.accepted == step.message
+                else "{who} {who:refuses|refuse} {value} in ballot {ballot}.",
+                value=brief(value),
+                ballot=brief(ballot),
+            )
 
 
-def _refuses(event: Event, me: Address) -> bool:
-    """A student's acceptor may ignore a proposal without saying so."""
-    acceptor: Any = event.after.processes.get(me)
-    if acceptor and isinstance(event.message, m.Accept):
-        return bool(acceptor.accepted != event.message)
-    return all(each.refusal for each in event.deliveries if each.to == me)
+def refusal(step: Arrival) -> Iterator[Fact]:
+    """Why an acceptor refuses, if it does."""
+    if step.refusal:
+        yield step.fact(
+            "{who} {who:has|have} already promised {ballot}, and {who:refuses|refuse}.", ballot=brief(step.old.promised)
+        )
 
 
-def _of_learners(event: Event) -> str | None:
-    learned = Names(sorted({me for me, _ in event.decisions}))
-    match event.message:
-        case m.Accepted(_, value) if learned:
-            return tr(
+def _of_learners(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Accepted(_, value) if _chosen_at(step.before, step.to) != value == _chosen_at(step.after, step.to):
+            yield step.fact(
                 "{who} {who:counts|count} enough votes, and {who:learns|learn} that {value} is chosen.",
-                who=learned,
                 value=brief(value),
             )
         case m.Accepted(_, value):
-            return event.tr(
+            yield step.fact(
                 "{senders} {senders:tells|tell} {who} of {senders:its vote|their votes} for {value}.",
                 value=brief(value),
             )
         case m.Decided(value):
-            return event.tr("{senders} {senders:tells|tell} {who} that {value} is chosen.", value=brief(value))
+            yield step.fact("{senders} {senders:tells|tell} {who} that {value} is chosen.", value=brief(value))
         case m.NothingLearned():
-            return event.tr("{who} {who:has|have} learned nothing for some seconds, and {who:wants|want} to find out.")
+            yield step.fact("{who} {who:has|have} learned nothing for some seconds, and {who:wants|want} to find out.")
         case m.Inquire():
-            return event.tr("{senders} {senders:asks|ask} {who} to find out what is chosen.")
+            yield step.fact("{senders} {senders:asks|ask} {who} to find out what is chosen.")
+
+
+def _chosen_at(view: View, node: str) -> Any:
+    return getattr(view.processes.get(node), "chosen", None)
+
+
+def newly_chosen(before: Sequence[Any], after: Sequence[Any]) -> Iterator[Fact]:
+    """Compares the proposals that are chosen before and after a round."""
+    for value in (vote.value for vote in after if vote not in before):
+        if any(vote.value == value for vote in before):
+            yield fact("Now {value} is chosen once more.", RESULT, value=brief(value))
+        else:
+            yield fact(
+                "Now {value} is chosen, too." if before else "Now {value} is chosen.", RESULT, value=brief(value)
+            )
+
+
+def _of_record(record: Any) -> str | None:
+    match record:
+        case m.Prepare(ballot):
+            return tr("the promise for {ballot}", ballot=brief(ballot))
+        case m.Accept(_, value):
+            return tr("the vote for {value}", value=brief(value))
+        case m.Round(ballot):
+            return tr("the new ballot {ballot}", ballot=brief(ballot))
     return None
+
+
+WORDING = Wording(_of_step, lambda before, after: newly_chosen(ledger.chosen(before), ledger.chosen(after)), _of_record)
+say = WORDING.say

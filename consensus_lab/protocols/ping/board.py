@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, remembered
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.ping.invariants import SERVER
 from consensus_lab.protocols.ping.messages import AnswerOverdue, Book, Booked, Done, Failure, Refused, Request, Success
@@ -18,10 +21,8 @@ def board(view: View) -> Board:
     seats = {request.seat for _, request in view.cast.requests} | {seat for _, seat in cells} | server.booked
     for seat in seats:
         if seat in server.booked:
-            is_safe = Booked(seat) in view.journal(SERVER)
-            cells[SERVER, seat] = (
-                Chip(tr("booked"), "green", "solid") if is_safe else Chip(tr("in memory"), "green", "hollow")
-            )
+            booked = Chip(tr("booked"), "green", "solid")
+            cells[SERVER, seat] = booked if Booked(seat) in view.journal(SERVER) else not_on_disk(booked)
         else:
             cells[SERVER, seat] = Chip(tr("free") if seat in server.seats else tr("no such seat"), "grey")
     columns = {seat: Column(Chip(tr("seat {seat}", seat=seat))) for seat in seats}
@@ -37,27 +38,32 @@ def _belief(result: object) -> Chip:
     return Chip(tr("unknown"), "amber", "solid")
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    before, after = (remembered(view)[SERVER] for view in (event.before, event.after))
-    has_concluded = bool(event.decisions)
-    match event.message:
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    has_concluded = bool(new_decisions(step.before, step.after))
+    match step.message:
         case Book(seat):
-            return tr("A client asks the caller for seat {seat}.", seat=seat)
-        case Request(seat) if seat in before.booked:
-            return tr("The request for {seat} reaches the server, which has booked that seat already.", seat=seat)
-        case Request(seat) if seat in after.booked and Booked(seat) not in event.after.journal(SERVER):
-            return tr("The server has {seat} only in memory. A seat is booked once it is on disk.", seat=seat)
-        case Request(seat) if seat in after.booked:
-            return tr("The request reaches the server, which books {seat}.", seat=seat)
+            yield fact("A client asks the caller for seat {seat}.", seat=seat)
+        case Request(seat) if seat in step.new.booked and Booked(seat) not in step.after.journal(SERVER):
+            yield fact("The request reaches the server, which has {seat} only in memory so far.", seat=seat)
+        case Request(seat) if seat in step.old.booked:
+            yield fact("The request for {seat} reaches the server, which has booked that seat already.", seat=seat)
+        case Request(seat) if seat in step.new.booked:
+            yield fact("The request reaches the server, which books {seat}.", seat=seat)
         case Request():
-            return tr("The request reaches the server, which books nothing.")
+            yield fact("The request reaches the server, which books nothing.")
         case Done(seat) if has_concluded:
-            return tr("The server answers that {seat} is booked, and the caller tells its client.", seat=seat)
+            yield fact("The server answers that {seat} is booked.", seat=seat)
         case Refused() if has_concluded:
-            return tr("The server's refusal arrives, and the caller tells its client.")
+            yield fact("The server's refusal arrives.")
         case Done() | Refused():
-            return tr("The server's answer arrives, but the caller has nothing more to tell its client.")
-        case AnswerOverdue() if has_concluded:
-            return tr("The caller's time is up, and it stops waiting.")
-    return None
+            yield fact("An answer arrives when the caller is no longer waiting.")
+        case AnswerOverdue():
+            yield step.fact("{who} {who:has|have} waited in vain.")
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    for who, result in new_decisions(before, after):
+        yield fact('{who} tells the client "{answer}".', RESULT, who=who, answer=_belief(result).text)
+
+
+WORDING = Wording(_of_step, _of_results, lambda booked: tr("the booking of {seat}", seat=booked.seat))

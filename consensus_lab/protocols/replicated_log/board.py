@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, Names, tone_number
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Unconfirmed
 from consensus_lab.protocols.replicated_log.deliveries import Command, Deliveries, name_of
-from consensus_lab.protocols.replicated_log.messages import Compact, Submit
+from consensus_lab.protocols.replicated_log.messages import Compact, Deliver, Submit
 
 MOST_INDEXES = 10
 
@@ -48,19 +51,25 @@ def _of_client(found: Deliveries, client: Address) -> Chip:
     return Chip(tr("waits for {command}", command=name_of(waits)), "amber") if waits else Chip()
 
 
-def say(event: Event) -> str | None:
-    """Sentences for the rounds of the clients and the application. The protocol's own rounds get the general ones."""
-    match event.message:
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    """The steps of the clients and the application. The protocol's own get the general sentences."""
+    match step.message:
         case NewCommand():
-            return event.tr("{who} {who:has|have} a new command for the log.")
+            yield step.fact("{who} {who:has|have} a new command for the log.")
         case Unconfirmed():
-            return event.tr("{who} {who:has|have} no confirmation, and {who:tries|try} again.")
-        case Submit():
-            what = Names(dict.fromkeys(name_of(each.command) for each in event.messages))
-            return event.tr("{senders} {senders:submits|submit} {what} to {who}.", what=what)
-        case Confirmation():
-            what = Names(dict.fromkeys(name_of(each.command) for each in event.messages))
-            return event.tr("{senders} {senders:confirms|confirm} {what} to {who}.", what=what)
+            yield step.fact("{who} {who:has|have} no confirmation, and {who:tries|try} again.")
+        case Submit(command=command):
+            yield step.fact("{senders} {senders:submits|submit} {what} to {who}.", what=name_of(command))
+        case Confirmation(command=command):
+            yield step.fact("{senders} {senders:confirms|confirm} {what} to {who}.", what=name_of(command))
         case Compact(index):
-            return event.tr("The application offers {who} its state after index {index}.", index=index)
-    return None
+            yield step.fact("The application offers {who} its state after index {index}.", index=index)
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    for who, decided in new_decisions(before, after):
+        if isinstance(decided, Deliver):
+            yield fact("{who} {who:delivers|deliver} {what}.", RESULT, who=who, what=name_of(decided.command))
+
+
+WORDING = Wording(_of_step, _of_results)

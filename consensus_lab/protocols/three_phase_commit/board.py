@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Event
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording
+from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import commitment_board
 from consensus_lab.protocols.three_phase_commit import messages as m
@@ -19,46 +22,46 @@ def phase(message: object) -> str | None:
     return tr("votes") if isinstance(message, m.Yes | m.No) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    own = _of_messages(event) or _of_timers(event) or _of_termination(event)
-    return commitment_board.say(event, own or commitment_board.of_both(event, m))
-
-
-def _of_messages(event: Event) -> str | None:
-    match event.message:
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    yield from commitment_board.of_step(step, m)
+    match step.message:
         case m.CanCommit():
-            return event.tr("{senders} asks {who} to vote")
+            yield from commitment_board.asked_to_vote(step, m.No)
         case m.PreCommit():
-            return event.tr("{senders} {senders:tells|tell} {who} that all have voted yes")
+            yield step.fact("{senders} {senders:tells|tell} {who} that all have voted yes.")
+            yield from commitment_board.too_late(step)
         case m.PreAck():
-            return event.tr("{senders} {senders:acknowledges|acknowledge} PreCommit")
-    return None
-
-
-def _of_timers(event: Event) -> str | None:
-    match event.message:
+            yield step.fact("{senders} {senders:acknowledges|acknowledge} PreCommit.")
         case m.PreAcksOverdue():
-            return event.tr("{who} {who:has|have} waited too long for an acknowledgement of PreCommit")
+            yield step.fact("{who} {who:has|have} waited too long for an acknowledgement of PreCommit.")
         case m.PreCommitOverdue():
-            return event.tr("{who} {who:has|have} waited too long for PreCommit")
+            yield step.fact("{who} {who:has|have} waited too long for PreCommit.")
         case m.CommitOverdue():
-            return event.tr("{who} {who:has|have} waited too long for the decision")
-    return None
+            yield step.fact("{who} {who:has|have} waited too long for the decision.")
+    yield from _of_termination(step)
+    if step.old.state is m.State.RECOVERING and not step.effects and not isinstance(step.message, m.DecisionRequest):
+        yield step.fact("After a crash, {who} {who:waits|wait} only for the decision.", DETAIL)
 
 
-def _of_termination(event: Event) -> str | None:
-    match event.message:
+def _of_termination(step: Arrival) -> Iterator[Fact]:
+    match step.message:
         case m.Election():
-            return event.tr("{senders} {senders:asks|ask} {who} to take the coordinator's place")
+            yield step.fact("{senders} {senders:asks|ask} {who} to take the coordinator's place.")
         case m.Standing():
-            return event.tr("{senders} {senders:tells|tell} {who} to step back")
+            yield step.fact("{senders} {senders:tells|tell} {who} to step back.")
         case m.ElectionOverdue():
-            return event.tr("Nobody before {who} has answered in time")
+            yield step.fact("{who} {who:has|have} no answer from a participant with a lower address.")
         case m.StateRequest():
-            return event.tr("{senders} {senders:asks|ask} how far {who} {who:has|have} come")
-        case m.StateReport():
-            return event.tr("{senders} {senders:reports|report} to {who}")
+            yield step.fact("{senders} {senders:asks|ask} {who} for a report.")
+        case m.StateReport(_, state):
+            word = "precommit" if state is m.State.PRECOMMIT else tr("in doubt")
+            yield step.fact('{senders} {senders:reports|report} "{state}" to {who}.', state=word)
         case m.ReportsOverdue():
-            return event.tr("{who} {who:goes|go} on without those that have not reported")
-    return None
+            yield step.fact("{who} {who:goes|go} on without those that have not reported.")
+    if step.new.leads and not step.old.leads:
+        yield step.fact("{who} {who:becomes the backup|become backups}.", RESULT)
+    elif step.sends(m.Election):
+        yield step.fact("{who} {who:calls|call} an election.")
+
+
+WORDING = Wording(_of_step, commitment_board.of_results, commitment_board.of_record)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
-from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, remembered
+from consensus_lab.kernel import View
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.messages import (
@@ -13,8 +15,10 @@ from consensus_lab.protocols.transactions.messages import (
     Commit,
     Done,
     Found,
+    Overdue,
     Read,
     ReadAll,
+    Rollback,
     Transact,
     Write,
 )
@@ -32,6 +36,8 @@ def board(view: View) -> Board:
     written = (each.account for client in clients.values() for each in client.program if isinstance(each, Write))
     accounts = sorted({*dict(OPENING), *written})
     cells = {("store", (0, name)): Chip(str(balance), "teal", "solid") for name, balance in store.committed.items()}
+    for name in {name for record in unwritten(view, "store") for name, _ in record.balances}:
+        cells["store", (0, name)] = not_on_disk(cells["store", (0, name)])
     for reader, locked in store.read_locks:
         for name in accounts if locked == EVERY_ACCOUNT else [locked]:
             cells[reader, (0, name)] = Chip(tr("lock"), "amber", "dashed")
@@ -66,31 +72,50 @@ def phase(message: Any) -> str | None:
     return repr(message) if isinstance(message, Read | Write) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    match event.message:
-        case Transact():
-            return event.tr("{who} {who:begins|begin} a transaction.")
-        case Found(balances) if len(event.deliveries) == 1:
-            found = ", ".join(f"{account} = {balance}" for account, balance in balances)
-            return event.tr("{who} gets {found}.", found=found)
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case Transact() if step.effects:
+            yield step.fact("{who} {who:begins|begin} a transaction.")
+        case Found(balances):
+            yield step.fact("{who} {who:gets|get} {found}.", found=_listed(balances))
         case Done():
-            return event.tr("The store answers {who}.")
-    return _of_statement(event, event.senders[0]) if len(event.deliveries) == 1 else None
+            yield step.fact("The store answers {who}.")
+        case Overdue():
+            yield step.fact("{who} {who:has|have} waited in vain.")
+    yield from _of_store(step)
 
 
-def _of_statement(event: Event, who: Address) -> str | None:
-    match event.message:
+def _of_store(step: Arrival) -> Iterator[Fact]:
+    waits = step.sender in dict(getattr(step.new, "waiting", ()))
+    match step.message:
         case Read(account):
-            asked = tr("{who} asks for the balance of {account}", who=who, account=account)
+            yield step.fact("{senders} {senders:asks|ask} for the balance of {account}.", account=account)
         case ReadAll():
-            asked = tr("{who} asks for all accounts", who=who)
+            yield step.fact("{senders} {senders:asks|ask} for all accounts.")
         case Write(account, balance):
-            asked = tr("{who} writes {account} = {balance}", who=who, account=account, balance=balance)
+            yield step.fact(
+                "{senders} {senders:wants|want} to write {change}."
+                if waits
+                else "{senders} {senders:writes|write} {change}.",
+                change=_listed(((account, balance),)),
+            )
+        case Commit() if unwritten(step.after, step.to):
+            yield step.fact("{senders} {senders:asks|ask} to commit.")
         case Commit():
-            return tr("{who} commits, and its locks are released.", who=who)
-        case _:
-            return None
-    if who in dict(getattr(event.after.processes.get("store"), "waiting", ())):
-        return tr("{asked}, but must wait for a lock.", asked=asked)
-    return tr("{happened}.", happened=asked)
+            yield step.fact("{senders} {senders:commits|commit}, and {senders:its|their} locks are released.")
+        case Rollback():
+            yield step.fact("{senders} {senders:asks|ask} the store to roll back whatever is not committed.")
+    if waits:
+        yield step.fact("{senders} must wait for a lock.")
+
+
+def _listed(balances: Balances) -> str:
+    return ", ".join(f"{account} = {balance}" for account, balance in balances)
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    for who, outcome in new_decisions(before, after):
+        yield fact('{who} {who:ends|end} with the outcome "{outcome}".', RESULT, who=who, outcome=tr(outcome))
+
+
+WORDING = Wording(_of_step, _of_results, lambda changes: _listed(changes.balances))

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import Event
+from collections.abc import Iterator
+
+from consensus_lab.kernel.facts import Arrival, Fact, Wording
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import commitment_board
 from consensus_lab.protocols.commitment_board import board
+from consensus_lab.protocols.paxos.sentences import refusal
 from consensus_lab.protocols.two_phase_commit import messages as m
 
-__all__ = ["board", "phase", "say"]
+__all__ = ["WORDING", "board", "phase", "say"]
 
 
 def phase(message: object) -> str | None:
@@ -16,22 +19,25 @@ def phase(message: object) -> str | None:
     return tr("votes") if isinstance(message, m.Yes | m.No) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    if isinstance(event.message, m.VoteRequest):
-        asked = event.tr("{senders} asks {who} to vote")
-        return commitment_board.say(event, asked)
-    return commitment_board.say(event, commitment_board.of_both(event, m) or _of_paxos_commit(event))
-
-
-def _of_paxos_commit(event: Event) -> str | None:
-    match event.message:
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    """All but the first case are those of Paxos Commit."""
+    yield from commitment_board.of_step(step, m)
+    match step.message:
+        case m.VoteRequest():
+            yield from commitment_board.asked_to_vote(step, m.No)
         case m.Prepare():
-            return event.tr("{senders} {senders:asks|ask} {who} for the votes")
+            yield step.fact("{senders} {senders:asks|ask} {who} for the votes.")
         case m.Promise():
-            return event.tr("{senders} {senders:reports|report} the known votes to {who}")
+            yield step.fact("{senders} {senders:reports|report} the known votes to {who}.")
         case m.Accept():
-            return event.tr("{senders} {senders:proposes|propose} these votes to the coordinators")
+            yield step.fact("{senders} {senders:asks|ask} {who} to accept the reported votes.")
         case m.Accepted():
-            return event.tr("{senders} {senders:confirms|confirm} that the votes are on disk")
-    return None
+            yield step.fact("{senders} {senders:tells|tell} {who} that the votes are on disk.")
+    if step.sends(m.Prepare):
+        yield step.fact("{who} {who:begins|begin} a new ballot.")
+    if isinstance(step.message, m.Prepare | m.Accept):
+        yield from refusal(step)
+
+
+WORDING = Wording(_of_step, commitment_board.of_results, commitment_board.of_record)
+say = WORDING.say

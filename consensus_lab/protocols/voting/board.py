@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.picture import Board, Chip, Column, Event, Grid, Names, remembered, tone_of
+from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording
+from consensus_lab.kernel.picture import (
+    Board,
+    Chip,
+    Column,
+    Grid,
+    not_on_disk,
+    remembered,
+    tone_of,
+    unwritten,
+)
 from consensus_lab.language.sentences import counted, tr
+from consensus_lab.protocols.paxos.sentences import newly_chosen
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
 from consensus_lab.protocols.voting.invariants import acceptors, chosen
-from consensus_lab.protocols.voting.messages import Accept, Accepted, Propose, Refused
+from consensus_lab.protocols.voting.messages import Accept, Accepted, Overdue, Propose, Refused
 from consensus_lab.protocols.voting.proposer import Proposer
 
 
@@ -30,6 +42,8 @@ def board(view: View) -> Board:
         is_won = any(vote.ballot == proposer.ballot for vote in won)
         head = Chip(f"{proposer.ballot}.{me}" if has_ballots else me)
         columns[proposer.ballot] = Column(head, Chip(tr("✓ chosen")) if is_won else foot)
+    for me in rows:
+        cells |= {(me, vote.ballot): not_on_disk(Chip(vote.value, look="hollow")) for vote in unwritten(view, me)}
     legend = (Chip(tr("voted"), look="hollow"), Chip(tr("chosen"), look="solid"))
     return Board({me: _badge(each) for me, each in proposers.items()}, Grid(rows, columns, cells), legend=legend)
 
@@ -46,23 +60,28 @@ def phase(message: Any) -> str | None:
     return f"Accept {message.value}" if isinstance(message, Accept) else None
 
 
-def say(event: Event) -> str | None:
-    """One sentence for a round."""
-    who = event.receivers
-    match event.message:
-        case Propose():
-            values = Names(dict.fromkeys(each.message.value for each in event.deliveries))
-            return event.tr("{values:A client asks|Clients ask} {who} for {values}.", values=values)
-        case Accept(_, value) as proposal:
-            willing = Names(me for me in who if proposal in getattr(event.after.processes.get(me), "votes", ()))
-            if not willing:
-                return event.tr("{who} {who:refuses|refuse} {value}.", value=value)
-            if refusing := Names(me for me in who if me not in willing):
-                asked = tr("{who} {who:accepts|accept} {value}", who=willing, value=value)
-                return tr("{asked}, but {who} {who:refuses|refuse}.", asked=asked, who=refusing)
-            if proposal in chosen(event.after) and proposal not in chosen(event.before):
-                return tr("{who} {who:accepts|accept} {value}: it is chosen.", who=willing, value=value)
-            return tr("{who} {who:accepts|accept} {value}.", who=willing, value=value)
-        case Accepted() | Refused():
-            return event.tr("{senders} {senders:answers|answer} {who}.")
-    return None
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case Propose(value):
+            yield step.fact("{what:A client asks|Clients ask} {who} for {what}.", what=value)
+        case Accept(_, value) if step.message in step.new.votes:
+            yield step.fact("{who} {who:accepts|accept} {value}.", value=value)
+        case Accept(_, value):
+            yield step.fact("{who} {who:refuses|refuse} {value}.", value=value)
+        case Accepted(Accept(_, value)) if step.old.proposal:
+            yield step.fact("{who} {who:counts|count} the {senders:vote|votes} of {senders} for {value}.", value=value)
+            if step.new.has_won and not step.old.has_won:
+                yield step.fact("{who} {who:learns|learn} that {value} is chosen.", RESULT, value=value)
+        case Accepted():
+            yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
+        case Refused():
+            yield step.fact("{who} {who:gets|get} a refusal from {senders}.")
+        case Overdue():
+            yield step.fact("{who} {who:is|are} missing an answer, and {who:asks|ask} again.")
+
+
+WORDING = Wording(
+    _of_step,
+    lambda before, after: newly_chosen(chosen(before), chosen(after)),
+    lambda vote: tr("the vote for {value}", value=vote.value),
+)
