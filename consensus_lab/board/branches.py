@@ -8,14 +8,18 @@ from __future__ import annotations
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.waves import TOGETHER, Wave, is_heartbeat
+from consensus_lab.kernel.facts import called
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.progress import blocked
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.sim import Deliver, Fire, RuleFailed, World, WorldStep
+from consensus_lab.sim import Choice, Deliver, Fire, RuleFailed, World, WorldStep
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.world import Pick
+
+SOON = 2 * TOGETHER
+"""A message that is due later than this is slow on purpose, and is not brought forward."""
 
 
 def leave_story(world: World) -> list[Pick]:
@@ -37,7 +41,7 @@ def next_pick(world: World, picker: Picker) -> Pick | None:
     if pick and isinstance(pick.choice, Fire) and not is_heartbeat(pick.choice.timer):
         for due, choice in picker.calm.agenda(world):
             is_beat = isinstance(choice, Deliver) and choice.to == pick.choice.node and is_heartbeat(choice.message)
-            if is_beat and due <= world.now + 2 * TOGETHER:
+            if is_beat and due <= world.now + SOON:
                 return Pick(choice, world.now)
     return pick
 
@@ -69,34 +73,36 @@ def next_round(deck: Deck) -> list[WorldStep]:
 def _rest_of(wave: Wave, world: World, picker: Seeded) -> Pick | None:
     """The next step of a round that has begun.
 
-    Its messages and writes may overtake others that are due at about the same time, as they can on any network. A
-    timer is never early or late for the sake of a round, because leases and sessions depend on that.
+    Its steps may overtake messages that are due at about the same time, as on any network. But a timer is never early
+    or late for the sake of a round, because leases and sessions depend on that.
     """
-    latest = None  # when the first timer is due that is not of this round
-    overdue: set[str | None] = set()  # nodes that must hear of such a timer first
-    agenda = picker.agenda(world)
+    agenda = [(due, choice) for due, choice in picker.agenda(world) if due <= world.now + SOON]
+    timers = [(due, choice) for due, choice in agenda if isinstance(choice, Fire)]
+    for due, timer in timers:
+        at = max(due, world.now)
+        if due == timers[0][0] and wave.admits(world, timer, at):
+            arriving = [each for each in agenda if each[1].actor == timer.node]
+            if not any(_may_stop(world, wave, choice, timer, when < due) for when, choice in arriving):
+                return Pick(timer, at)
     for due, choice in agenda:
-        if due > world.now + 2 * TOGETHER:
-            break
-        at, is_timer = max(world.now, due if latest is None else latest), isinstance(choice, Fire)
-        if choice.actor not in overdue and wave.admits(world, choice, at):
-            arriving = (each.to for when, each in agenda if isinstance(each, Deliver) and _precedes(each, when, due))
-            if not is_timer or (latest is None and choice.actor not in arriving):
-                return Pick(choice, at)
-        if isinstance(choice, Fire):
-            latest = due if latest is None else latest
-            if due < world.now:
-                overdue.add(choice.node)
+        is_overdue = any(when < min(due, world.now) and timer.node == choice.actor for when, timer in timers)
+        if not (isinstance(choice, Fire) or is_overdue) and wave.admits(world, choice, due):
+            return Pick(choice, max(world.now, min(due, timers[0][0]) if timers else due))
     return None
 
 
-def _precedes(delivery: Deliver, arrives: int, timeout: int) -> bool:
-    return arrives < timeout or is_heartbeat(delivery.message)
+def _may_stop(world: World, wave: Wave, choice: Choice, timer: Fire, is_earlier: bool) -> bool:
+    """Whether a message must arrive before this timer. A timeout with a range is meant to let another node be first."""
+    if not isinstance(choice, Deliver):
+        return False
+    armed = world.machines[timer.node].armed(timer.timer)
+    is_random = armed is not None and armed.low < armed.high
+    return is_heartbeat(choice.message) or (is_earlier and (is_random or choice.envelope(world).serial <= wave.serial))
 
 
 def why_nothing(world: World) -> str:
     """Why a branch has no next step."""
-    waiting = Names(node for node, machine in world.machines.items() if machine.paused)
+    waiting = Names(called(node) for node, machine in world.machines.items() if machine.paused)
     if stuck := blocked(world):
         return tr("Nothing can happen any more without a repair: {why}.", why=stuck)
     if waiting:
@@ -104,6 +110,6 @@ def why_nothing(world: World) -> str:
     if world.network.flight:
         return tr("Nothing can happen any more: no timer runs, and the messages wait at a cut link.")
     if world.requests:
-        down = Names(dict.fromkeys(node for node, _ in world.requests))
+        down = Names(dict.fromkeys(called(node) for node, _ in world.requests))
         return tr("Nothing can happen any more: no timer runs, and clients wait for a restart of {who}.", who=down)
     return tr("Nothing can happen any more: no message is on its way, and no timer runs.")

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
-from consensus_lab.board.sentences import joined
 from consensus_lab.board.waves import is_heartbeat, sends
-from consensus_lab.kernel import Address
 from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.facts import called, fact, told
 from consensus_lab.kernel.picture import Names
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
@@ -24,18 +23,16 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
     timed = [(step.choice.node, sent) for step in steps if isinstance(step.choice, Fire) for sent in sends(step)]
     links = [(node, sent.to) for node, sent in timed if is_heartbeat(sent.message) and sent.to in after.machines]
     dead = [link for link in links if after.network.is_cut(link) or not after.machines[link[1]].running]
-    retrying = _names(after, (node for node, sent in timed if not is_heartbeat(sent.message)))
     time = duration(after.now - before.now)
     if links and all(is_heartbeat(sent.message) for step in steps for sent in sends(step)):
-        said = [tr("For {time}, only heartbeats are sent.", time=time)]
+        facts = [fact("For {time}, only heartbeats are sent.", time=time)]
     else:
-        said = [tr("For {time}, nothing new happens.", time=time)]
-    if retrying:
-        said.append(tr("Messages are sent again by {who}.", who=retrying))
-    for sender in _names(after, (sender for sender, _ in dead))[:1]:
-        to = _names(after, (to for node, to in dead if node == sender))
-        said.append(tr("No heartbeat of {sender} gets through to {who}.", sender=sender, who=to))
-    return joined(said)
+        facts = [fact("For {time}, nothing new happens.", time=time)]
+    for node, sent in timed:
+        if not is_heartbeat(sent.message):
+            facts.append(fact("{who} {who:keeps|keep} sending {what}.", who=node, what=type(sent.message).__name__))
+    facts += [fact("No heartbeat from {senders} gets through to {who}.", senders=node, who=to) for node, to in dead]
+    return told(facts)
 
 
 def next_timer(world: World, picker: Seeded) -> str:
@@ -46,7 +43,7 @@ def next_timer(world: World, picker: Seeded) -> str:
     (due, first), *_ = timers
     time = duration(due - world.now)
     nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
-    who, what = Names(_names(world, nodes)[:MOST_NAMED]), message_text(first.timer)
+    who, what = Names(map(called, sorted(nodes)[:MOST_NAMED])), message_text(first.timer)
     if due <= world.now:
         return tr("{what} at {who}, due now", what=what, who=who)
     return tr("{what} at {who}, in {time}", what=what, who=who, time=time)
@@ -56,7 +53,3 @@ def duration(microseconds: int) -> str:
     """``200 ms``, ``9.5 s``."""
     seconds = max(microseconds, 0) / MICROSECOND
     return f"{round(seconds, 1):g} s" if seconds >= 0.95 else f"{math.ceil(seconds * 1000)} ms"
-
-
-def _names(world: World, nodes: Iterable[Address]) -> Names:
-    return Names(sorted(set(nodes), key=list(world.machines).index))

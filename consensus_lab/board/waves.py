@@ -81,9 +81,13 @@ class Wave:
         if sent.serial > self.serial:
             if isinstance(choice, Drop) and self.opener == "timer":
                 return True
-            return named == QUIET and choice.to not in self.leaders  # or a lock would be taken and released unseen
+            return self._is_quiet(choice) and choice.to not in self.leaders  # or a lock is taken and released unseen
         is_alike = self.opener == "message" and _kind(choice.message, named) == self.kind
         return is_alike or (*sent.link, sent.step) in self.bursts
+
+    def _is_quiet(self, choice: Deliver | Drop) -> bool:
+        named = self.phase(choice.message)
+        return named == QUIET or (not named and choice.sender == choice.to)
 
     def add(self, before: World, step: WorldStep) -> Part | None:
         """Add a step, and return its part in the round. None if it begins the next round."""
@@ -115,7 +119,7 @@ class Wave:
             return "shown"
         if not changes and self._is_routine(step):
             return "routine"
-        if isinstance(choice, Fire) or self.phase(content) != QUIET:
+        if not (isinstance(choice, Deliver | Drop) and self._is_quiet(choice)):
             return "shown"
         return "shown" if (self.kind == type(content).__name__ if self.shows else changes) else "hidden"
 

@@ -11,6 +11,8 @@ from enum import Enum
 from typing import Any
 
 from consensus_lab.kernel import message
+from consensus_lab.kernel.display import message_text
+from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import (
     NOBODY,
     Elected,
@@ -275,6 +277,10 @@ class REQUEST:
     request: Any
     authinfo: tuple[tuple[str, str], ...] = ()
 
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        return f"REQUEST ({'sync' if self.type == SYNC_TYPE else message_text(self.request)})"
+
 
 @message
 class SYNC:
@@ -294,6 +300,11 @@ class REVALIDATE:
     session: int
     timeout: int  # milliseconds
     valid: bool | None = None
+
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        said = {None: tr("open?"), True: tr("open"), False: tr("closed")}[self.valid]
+        return f"REVALIDATE ({said})"
 
 
 @message

@@ -187,6 +187,10 @@ class Write(Described):
     text: str
     token: int
 
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        return tr("Write no. {token}", token=self.token)
+
     def deed(self, to: str) -> str:
         return tr("writes {text!r} into {to} with number {token}", text=self.text, to=to, token=self.token)
 

@@ -1,0 +1,117 @@
+"""What each protocol owes on a branch: progress, and sessions that last."""
+
+from dataclasses import replace
+
+from consensus_lab.board.branches import next_pick
+from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.protocols.election.invariants import leaders
+from consensus_lab.protocols.paxos.proposer import Proposer
+from consensus_lab.scenarios.progress import reaches
+from consensus_lab.sim import Fire
+from consensus_lab.sim.faults import HealAll, Recover, Resume
+from consensus_lab.zookeeper.simulation.claims import clients_of, sessions_that_live
+
+PATIENCE = 200 * MICROSECOND
+"""An election's longest timeout is a minute."""
+NO_PROGRESS = {
+    "paxos/duel-without-end": "eager proposers may duel for ever",
+    "paxos/without-p1": "its acceptors refuse every proposal",
+}
+
+
+def repaired(world):
+    """The world after every node is started or woken, and every link is healed."""
+    for repair in (HealAll(), *(kind(node) for node in world.machines for kind in (Recover, Resume))):
+        world = world if repair.refusal(world) else world.take(repair)
+    return world
+
+
+def stall(world, picker, unmet):
+    """Let the branch run until `unmet(world)` has nothing to say. Returns what it still says in the end."""
+    end = world.now + PATIENCE
+    while (pick := next_pick(world, picker)) and world.now < end:
+        if isinstance(pick.choice, Fire) and not unmet(world):
+            return None
+        world = world.take(*pick)
+    return unmet(world)
+
+
+def open_goal(world):
+    return next(filter(None, (goal.check(world) for goal in world.cast.eventually)), None)
+
+
+def goal_despite_faults(world):
+    """What the nodes that still reach each other must achieve without a repair, or None if they owe nothing."""
+    running = [node for node, machine in world.machines.items() if machine.running]
+    sides = {frozenset(other for other in running if reaches(world, node, other)) for node in running}
+    is_clean = sum(map(len, sides)) == len(running) and all(
+        world.network.is_cut(c[::-1]) for c, _ in world.network.cuts
+    )
+    side = next((side for side in sides if is_enough(world, side)), None) if is_clean else None
+    if side is None or len(side) == len(world.machines):
+        return None
+
+    def unmet(world):
+        machines = {node: each if node in side else replace(each, node=None) for node, each in world.machines.items()}
+        return GOALS.get(world.cast.protocol, open_goal)(replace(world, machines=machines))
+
+    return unmet
+
+
+def is_enough(world, side):
+    there = [world.processes[node] for node in side]
+    match world.cast.protocol:
+        case "zab" | "election" | "multi-paxos":
+            quorums = [each.quorum for each in there if hasattr(each, "quorum")]
+            return bool(quorums) and all(quorum.reached(side) for quorum in quorums)
+        case "paxos":
+            kinds = ("promise_quorum", "accept_quorum")
+            quorums = [getattr(each, kind) for each in there for kind in kinds if hasattr(each, kind)]
+            is_heard = any(getattr(each, "learners", set()) & side for each in there)
+            is_wanted = any(isinstance(each, Proposer) and each.value is not None for each in there)
+            return is_wanted and is_heard and all(quorum.reached(side) for quorum in quorums)
+        case "three-phase-commit":  # it does not block after a crash; a participant that has restarted must ask
+            is_crash = all(node in side or not machine.up for node, machine in world.machines.items())
+            return is_crash and all(each.state.name != "RECOVERING" for each in there)
+        case "zookeeper":
+            is_lock = getattr(world.cast.parameters.get("recipe"), "__module__", "").endswith(".locks")
+            return is_lock and {"zk", "store"} & {*world.machines} <= side
+    return False
+
+
+def one_leader(world):
+    followed = {peer.leader for peer in world.processes.values()}
+    return None if len(followed) == 1 and followed <= {*leaders(world)} else f"the majority follows {followed}"
+
+
+def a_leader_answers(world):
+    return open_goal(world) if any(each.leads for each in world.processes.values()) else "nobody leads"
+
+
+def all_decide(world):
+    late = [node for node, each in world.processes.items() if each.state.name not in ("COMMIT", "ABORT")]
+    return next((f"{node} has not decided" for node in late if node != "coordinator"), None)
+
+
+GOALS = {"election": one_leader, "multi-paxos": a_leader_answers, "three-phase-commit": all_decide}
+
+
+def expired_in_health(before, step):
+    """The clients whose session a timer ends in this step, although they run, are connected and reach the server."""
+    if not isinstance(step.choice, Fire) or step.choice.node != "zk":
+        return []
+    ended = sessions_that_live(before) - sessions_that_live(step.world)
+    return [
+        node for node, client in clients_of(before).items() if client.session in ended and reaches(before, "zk", node)
+    ]
+
+
+def is_safe(performance):
+    """Whether no fault may violate an invariant. Some stories show a broken variant, or a protocol with a weakness."""
+    cast = performance.scenario.cast
+    return not performance.violations and cast.withstands is None
+
+
+def withstands(cast, fault):
+    """Whether the protocol promises progress after the repair of this fault."""
+    return cast.withstands is None or not fault or fault[0].verb in cast.withstands
