@@ -10,11 +10,14 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import example, fail, is_terminal
-from consensus_lab.cli.arguments import ScenarioName
+from consensus_lab.cli.arguments import Target, cast_option
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.extras import install_command
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, is_free
+from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import refuse_unknown
 
 
@@ -22,13 +25,17 @@ from consensus_lab.scenarios.targets import refuse_unknown
     epilog=example(
         "consensus-lab play",
         "consensus-lab play two-phase-commit/coordinator-crashes-undecided",
+        "consensus-lab play zab --nodes 5",
+        "consensus-lab play zookeeper:lock",
         "consensus-lab play .consensus-lab/vote.trace --step 7",
         "consensus-lab play paxos/duel --view steps",
         "consensus-lab play paxos/duel --web",
         "consensus-lab play --attach",
     )
 )
-@click.argument("scenario", type=ScenarioName(), required=False)
+@click.argument("scenario", type=Target(), required=False)
+@click.option("--nodes", type=int, help="On a free board: the number of servers, participants, acceptors or clients.")
+@cast_option
 @click.option(
     "--attach",
     metavar="[FOLDER]",
@@ -48,19 +55,28 @@ from consensus_lab.scenarios.targets import refuse_unknown
 @click.option(
     "--port", type=click.IntRange(1, 65535), default=8000, show_default=True, help="With --web: the TCP port."
 )
-def command(scenario: str | None, attach: str | None, step: int | None, view: str, web: bool, port: int) -> None:
+def command(
+    scenario: str | None,
+    attach: str | None,
+    step: int | None,
+    view: str,
+    web: bool,
+    port: int,
+    nodes: int | None = None,
+    parameters: str = "",
+) -> None:
     """Show SCENARIO round by round: a name, a scenario's file, or a recorded trace.
 
-    It can also be a recipe for ZooKeeper's clients, as FILE.py:RECIPE.
+    A protocol opens a free board, which has no story: paxos, zookeeper:lock, your own FILE.py or FILE.py:CLASS, or a
+    recipe for ZooKeeper's clients as FILE.py:RECIPE.
 
     Without SCENARIO it opens a start page with all stories of the course.
     """
-    if scenario is not None:
-        refuse_unknown(scenario)
+    board = chosen_board(scenario, nodes, parameters, step)
     if attach is not None and (scenario is not None or step is not None):
         fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", ExitCode.BAD_INPUT)
     if web:
-        options = {"--step": step, "--attach": attach, "--view": view}
+        options = {"--step": step, "--attach": attach, "--view": view, "--nodes": nodes, "--cast": parameters or None}
         words = [f"{option}={value}" for option, value in options.items() if value is not None]
         serve([scenario, *words] if scenario else words, port)
         return
@@ -69,6 +85,11 @@ def command(scenario: str | None, attach: str | None, step: int | None, view: st
         fail("the stepping screen needs a terminal; without one, use 'consensus-lab run SCENARIO'", ExitCode.BAD_INPUT)
     from consensus_lab import tui
 
+    if board is not None:
+        from consensus_lab.tui.opening import free_session
+
+        tui.show(free_session(board), view=view)
+        return
     if attach is None:
         tui.run(scenario, step=step, view=view)
         return
@@ -81,6 +102,19 @@ def command(scenario: str | None, attach: str | None, step: int | None, view: st
     session = LiveSession(followed.start, followed.news, followed.captions, title, followed.goes_on)
     session.telling = session.telling._replace(boards=followed.boards)
     tui.show(session, view=view)
+
+
+def chosen_board(target: str | None, nodes: int | None, parameters: str, step: int | None) -> Scenario | None:
+    """The free board that is asked for, if any. With --step, a user's protocol shows the run that `run` prints."""
+    if target is not None and is_free(target) and step is None:
+        return free_board(target, nodes, read_parameters(parameters))
+    if target in FREE_BOARDS:
+        fail("a free board has no steps yet: leave out --step", ExitCode.BAD_INPUT)
+    if target is not None:
+        refuse_unknown(target)
+    if nodes is not None or parameters:
+        fail("--nodes and --cast are for a free board, as in 'consensus-lab play zab --nodes 5'", ExitCode.BAD_INPUT)
+    return None
 
 
 def serve(words: Sequence[str], port: int) -> None:

@@ -18,6 +18,7 @@ from consensus_lab.scenarios.catalogue import refuse_unrepeatable, with_nodes
 from consensus_lab.scenarios.claims import FORMS as CLAIMS
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.cost_limits import FORM as COST_LIMITS
+from consensus_lab.scenarios.further_requests import note_on_defaults
 from consensus_lab.scenarios.scenario import Interrupted, Performance, Scenario
 from consensus_lab.scenarios.script import BEATS, ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart
@@ -116,6 +117,8 @@ def command(
     click.secho(f"{original.name}: {translated(original.title)}\n", bold=True)
     if not quiet:
         print_run(performance, rounds)
+    if note := note_on_defaults(performance):
+        click.echo(note, err=True)
     write_outputs(performance, trace_file, json_file)
     refuse_bad_script(performance)
     print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))

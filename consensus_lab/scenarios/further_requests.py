@@ -8,8 +8,15 @@ from dataclasses import replace
 from typing import Any
 
 from consensus_lab.kernel import Address
+from consensus_lab.kernel.short_forms import means
+from consensus_lab.kernel.trace import header_for, write_parameters
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.catalogue import NO_REQUESTS, SCENARIOS, settings_of
+from consensus_lab.scenarios.scenario import Performance
+from consensus_lab.scenarios.script import TextScript
 from consensus_lab.sim import Impossible, Submit, World, WorldStep
 from consensus_lab.sim.reading import BadChoice, read_choice
+from consensus_lab.sim.trace_files import portable
 
 ALWAYS = {
     ("ping", "caller"): ("Book(A1)", "Book(A2)"),
@@ -64,3 +71,24 @@ def _fresh(world: World, address: Address, number: int, words: Any) -> Iterator[
             choice = read_choice(f"submit {address} {text.format(number=number)}", world, words)
             if isinstance(choice, Submit):
                 yield choice
+
+
+def note_on_defaults(performance: Performance) -> str:
+    """For a user's text scenario whose `run` has submitted requests that no line of it names. Else empty."""
+    scenario = performance.scenario
+    script, cast = getattr(scenario.script, "__self__", None), scenario.cast
+    if not isinstance(script, TextScript) or scenario.path is None or scenario.path.is_relative_to(SCENARIOS):
+        return ""
+    made = [step.choice for step in performance.trace if isinstance(step.choice, Submit)]
+    unasked = [each for each in made if (each.to, each.request) in cast.requests]
+    for verb, to, request, *_ in ((*beat.text.split(maxsplit=2), "", "") for beat in script.beats):
+        if written := [each for each in unasked if (verb, to) == ("submit", each.to) and means(request, each.request)]:
+            unasked.remove(written[0])
+    if not unasked or NO_REQUESTS[0] in settings_of(cast):
+        return ""
+    words = (*portable(header_for(cast), scenario.path.absolute().parent).cast, NO_REQUESTS)
+    return tr(
+        "The cast has added requests of its own, such as '{request}'. This line in the head turns them off: {line}",
+        request=unasked[0],
+        line=f"cast: {write_parameters(words)}",
+    )

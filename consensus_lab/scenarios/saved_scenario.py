@@ -10,6 +10,7 @@ from consensus_lab.kernel.harmless import one_line
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
+from consensus_lab.scenarios.folds import Fold
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.user_files import BadInput
@@ -50,11 +51,18 @@ def scenario_text(
     steps: Sequence[WorldStep],
     narration: Mapping[int, Sequence[str]] | None = None,
     folder: Path | None = None,
+    folds: Mapping[int, Fold] | None = None,
+    board: str = "",
 ) -> str:
-    """The text of a scenario file in this folder. Raises BadInput for a run that would not go the same way again."""
+    """The text of a scenario file in this folder. Raises BadInput for a run that would not go the same way again.
+
+    With the `folds` and the `board` of its deck, the file also shows the same pictures.
+    """
     refuse_unrepeatable(start.cast)
     folder = (folder or Path()).absolute()
-    script = "\n".join(_lines(title, start, steps, narration or {}, folder)) + "\n"
+    script = (
+        "\n".join([*_head(title, start, folder, board), *_lines(start, steps, narration or {}, folds or {})]) + "\n"
+    )
     again = story(script, str(folder / "saved.txt")).perform()
     if again.failure or [step.outcome for step in again.trace] != [step.outcome for step in steps]:
         raise BadInput(f"it would not go the same way again: {again.failure or 'a step has other effects'}")
@@ -72,22 +80,30 @@ def python_text(
     return FILE.format(title=heading, name=name, script=script, function=path.stem.replace("-", "_"))
 
 
-def _lines(
-    title: str, start: World, steps: Sequence[WorldStep], narration: Mapping[int, Sequence[str]], folder: Path
-) -> Iterator[str]:
+def _head(title: str, start: World, folder: Path, board: str) -> Iterator[str]:
     header = portable(header_for(start.cast), folder)
     yield f"title: {' '.join(title.split())}"
     yield f"protocol: {header.protocol}"
     if header.cast:
         yield f"cast: {write_parameters(header.cast)}"
     yield f"invariants: {', '.join(claim.name for claim in start.cast.invariants) or 'all'}"
+    if board:
+        yield f"board: {board}"
     yield ""
+
+
+def _lines(
+    start: World, steps: Sequence[WorldStep], narration: Mapping[int, Sequence[str]], folds: Mapping[int, Fold]
+) -> Iterator[str]:
     checker, violated = ClaimChecker(start.cast), set[str]()
     for number, world in enumerate([start, *(step.world for step in steps)]):
         names = [violation.invariant.name for violation in checker.violations(world)]
         yield from (f"expect violated {name}" for name in names if name not in violated)
         violated.update(names)
         yield from (f"> {' '.join(sentence.split())}" for sentence in narration.get(number, ()))
+        if (fold := folds.get(number)) is not None:
+            yield f"unfold {fold.detail}" if fold.detail else "rounds"
+            yield from [f"fold {fold.sentence}"] * bool(fold.sentence)
         yield from (str(step.choice) for step in steps[number : number + 1])
     yield from _expectations(start.cast, steps[-1].world if steps else start)
 

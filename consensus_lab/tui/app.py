@@ -13,14 +13,17 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from rich.text import Text
+from textual import events
 from textual.filter import LineFilter
 from textual.theme import Theme
 
 from consensus_lab.kernel import Address
 from consensus_lab.language.command_lines import shell_word
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
+from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Cut, Heal
 from consensus_lab.tui.board.canvas import Canvas
@@ -32,15 +35,15 @@ from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.keys import bindings
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.next_steps import NextStep
-from consensus_lab.tui.opening import load_again, open_session
+from consensus_lab.tui.opening import free_session, load_again, open_session
 from consensus_lab.tui.palette import Palette, SteppingCommands
 from consensus_lab.tui.playback import Playback
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.quiz import score
-from consensus_lab.tui.saving import rescue, save, save_as_test
+from consensus_lab.tui.saving import rescue, save, save_as_test, save_as_text, unsaved
 from consensus_lab.tui.screens.catalogue import catalogue
 from consensus_lab.tui.screens.coverage import CoverageDialog
-from consensus_lab.tui.screens.dialog import AskNumber, ChooseDialog, SearchDialog
+from consensus_lab.tui.screens.dialog import AskNumber, ChooseDialog, LeaveDialog, SearchDialog
 from consensus_lab.tui.screens.fields import FieldChoice, FieldsDialog
 from consensus_lab.tui.screens.help import HelpDialog
 from consensus_lab.tui.screens.hide import HideDialog
@@ -107,6 +110,8 @@ class SteppingApp(KeysInOrder):
         self.stepping = SteppingScreen()
         self.board: BoardScreen | None = None
         self._rounds = BoardModel(session)
+        self.earlier: list[Session] = []  # those that were left with unsaved branches
+        self._start = session.start
         ignore_stale_clicks()
         self.view, self.when_read = view, when_read
         self.preferences = preferences or Preferences()
@@ -127,6 +132,8 @@ class SteppingApp(KeysInOrder):
 
     def show(self) -> None:
         """Draw the view model as it is now. Before the screen is mounted there is nothing to draw on."""
+        if self._start is not self.model.session.start:  # this branch has another cast
+            self._look_at(self.model.session)
         if self.board is not None:
             self.board.show(self.rounds, self.colours)
         elif self.stepping.is_mounted:
@@ -188,6 +195,13 @@ class SteppingApp(KeysInOrder):
             canvas.draw(self.colours)
         self.show()
 
+    def takes_text(self, event: events.Key | events.Paste) -> bool:
+        if self.board is None or self.screen is not self.board:
+            return False
+        if isinstance(event, events.Paste):
+            return self.board.takes_text("", " ".join(event.text.splitlines()))
+        return self.board.takes_text(event.key, event.character or "")
+
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), WITHOUT_CONTROLS]
 
@@ -211,8 +225,16 @@ class SteppingApp(KeysInOrder):
         except BadInput as error:
             self.say(str(error))
         else:
-            self._show_session(session)
+            self._change_to(session)
             self._remember_the_story()
+
+    def start_anew(self, board: Scenario) -> None:
+        self._change_to(free_session(board))
+
+    def _change_to(self, session: Session) -> None:
+        """Show another session. The list of branches leads back to what is not saved."""
+        self.earlier = [each for each in (*self.earlier, self.model.session) if each is not session and unsaved(each)]
+        self._show_session(session)
 
     def _remember_the_story(self) -> None:
         """The next start page opens at it."""
@@ -220,13 +242,16 @@ class SteppingApp(KeysInOrder):
             self.preferences.remember("story", self.model.session.name)
 
     def _show_session(self, session: Session) -> None:
-        old = self.model
-        self.model = ViewModel(session, speed=old.speed)
-        if set(self.model.nodes) == set(old.nodes):  # the same cast: keep the viewer's settings
-            self.model.node, self.model.hidden, self.model.breakpoints = old.node, old.hidden, old.breakpoints
-            self.model.fields.chosen = old.fields.chosen
+        self._look_at(session)
         self.playback.play(False)
         self._opened()
+
+    def _look_at(self, session: Session) -> None:
+        old, nodes, self._start = self.model, self._start.cast.addresses, session.start
+        self.model = ViewModel(session, speed=old.speed)
+        if set(self.model.nodes) == set(nodes):  # the same cast: keep the viewer's settings
+            self.model.node, self.model.hidden, self.model.breakpoints = old.node, old.hidden, old.breakpoints
+            self.model.fields.chosen = old.fields.chosen
 
     def action_reload(self) -> None:
         if isinstance(self.model.session, LiveSession):
@@ -447,10 +472,15 @@ class SteppingApp(KeysInOrder):
 
     def action_branches(self) -> None:
         session = self.model.session
-        self.push_screen(ChooseDialog(tr("branches"), tree(session), session.branch), self._switch)
+        entries: list[tuple[str, Branch | None]] = [*tree(session)]
+        for each in reversed(self.earlier):
+            entries += [(translated(each.title), None), *tree(each)]
+        self.push_screen(ChooseDialog(tr("branches"), entries, session.branch), self._switch)
 
     def _switch(self, branch: Branch | None) -> None:
         if branch is not None:
+            if home := next((each for each in self.earlier if branch in each.branches), None):
+                self._change_to(home)
             self.model.session.switch(branch)
         self.show()
 
@@ -478,10 +508,34 @@ class SteppingApp(KeysInOrder):
         else:
             rounds = self.rounds
             decks = [rounds.deck, rounds.deck_of(partner)] if isinstance(partner, Branch) else []
+            if comparison.right.source:  # another story, which has its own rounds
+                decks = [rounds.deck, BoardModel(comparison.right).deck]
             self.push_screen(CompareBoards(TwoBoards(comparison, rounds.deck.board, decks), self.colours))
 
     def action_save(self) -> None:
         self._save(save, tr("Saved. This opens it again: consensus-lab play {path}"))
+
+    def action_save_text(self) -> None:
+        self._save(save_as_text, tr("Saved. This opens it again: consensus-lab play {path}"))
+
+    async def action_quit(self) -> None:
+        count = sum(len(unsaved(session)) for session in (*self.earlier, self.model.session))
+        if count and not isinstance(self.screen, LeaveDialog):
+            self.push_screen(LeaveDialog(count), self._leave)
+        else:
+            self.exit()
+
+    def _leave(self, saving: bool | None) -> None:
+        if saving is None:
+            return
+        sessions = (*self.earlier, self.model.session) if saving else ()
+        try:
+            paths = [shell_word(save_as_text(session, branch)) for session in sessions for branch in unsaved(session)]
+        except (OSError, BadInput) as error:
+            self._warn(tr("Cannot save this branch here: {error}.", error=getattr(error, "strerror", None) or error))
+        else:
+            lines = [tr("Saved. This opens it again: consensus-lab play {path}", path=path) for path in paths]
+            self.exit(message=Text("\n".join(lines)) if lines else None)
 
     def action_save_test(self) -> None:
         self._save(save_as_test, tr("Saved as a scenario and a test: consensus-lab run {path}, or pytest {path}"))
@@ -535,7 +589,7 @@ class SteppingApp(KeysInOrder):
         self.playback.play(False)
         self.model.session.notice = ""
         if self.board is None:
-            self.board = BoardScreen(self.rounds, self.colours)
+            self.board = BoardScreen(self.rounds, self.colours, self.start_anew)
             self.push_screen(self.board)
         elif self.screen is self.board:
             self.board = self.rounds.asking = None

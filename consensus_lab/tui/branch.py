@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from consensus_lab.sim import WorldStep
+from consensus_lab.sim import World, WorldStep
 
 
 @dataclass(eq=False)
@@ -18,6 +18,8 @@ class Branch:
     seen: int = 0  # the number of its steps that the viewer has seen
     costs: list[tuple[int, int]] = field(default_factory=lambda: [(0, 0)])  # messages and forced writes so far
     left: int | None = None  # the number of steps after which it is no longer the story, in any order
+    start: World | None = None  # its own first world, if an experiment has changed the cast
+    saved: int = 0  # the number of its steps that are in a file
 
     @property
     def narrated(self) -> int | None:
@@ -30,4 +32,4 @@ class Branch:
     def fork(self, at: int, name: str) -> Branch:
         """Another history that begins with the first `at` steps of this one."""
         left = at if self.left is None else min(at, self.left)
-        return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left)
+        return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left, self.start)

@@ -6,12 +6,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from consensus_lab.grading.difference_from_library import with_library_classes
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.contrast import PLAYERS, Player, load_contrast, shipped
 from consensus_lab.scenarios.contrast.script import Performance
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Submit, World, WorldStep
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.screens.catalogue import title_of
 from consensus_lab.tui.session import Session
+
+PAIRED = ({"two-phase-commit", "three-phase-commit"}, {"multi-paxos", "zab"})
+"""Protocols that solve the same problem."""
 
 
 @dataclass(frozen=True)
@@ -21,6 +27,7 @@ class Comparison:
     left: Session
     right: Session
     first_difference: int | None = None
+    fault: str = ""  # what happens to both sides, if they are two protocols under one fault script
 
 
 def recorded(title: str, start: World, steps: Sequence[WorldStep], like: Session) -> Session:
@@ -54,12 +61,26 @@ def partners(session: Session) -> Iterator[tuple[str, object]]:
             yield tr("branch {name}", name=branch.name), branch
     if with_library_classes(session.start.cast) is not None:
         yield tr("the library's classes in place of your own"), "library"
+    twins, siblings = _stories_like(session)
+    yield from twins
     if any(player.name == session.start.cast.protocol for player in PLAYERS):
         for name in shipped():
             script = load_contrast(name)
             for player in PLAYERS:
                 if player.name != session.start.cast.protocol:
-                    yield f"{player.name}: {script.title}", (player, name)
+                    yield f"{player.name}: {translated(script.title)}", (player, name)
+    yield from siblings
+
+
+def _stories_like(session: Session) -> tuple[list[tuple[str, object]], list[tuple[str, object]]]:
+    """The stories of the same name in other protocols, which have the same fault; and the others of this protocol."""
+    protocol, _, story = session.name.partition("/")
+    others = [name for name in scenario_files() if name != session.name]
+    twins = [name for name in others if name.endswith(f"/{story}") and {protocol, name.partition("/")[0]} in PAIRED]
+    return (
+        [(tr("the same story in {protocol}", protocol=name.partition("/")[0]), name) for name in twins],
+        [(tr("the story “{title}”", title=title_of(name)), name) for name in others if name.startswith(f"{protocol}/")],
+    )
 
 
 def beside(session: Session, partner: object) -> Comparison:
@@ -69,10 +90,20 @@ def beside(session: Session, partner: object) -> Comparison:
     if isinstance(partner, tuple):
         player, name = partner
         mine = next(player for player in PLAYERS if player.name == session.start.cast.protocol)
-        return Comparison(under_faults(mine, name, session), under_faults(player, name, session))
+        fault = translated(load_contrast(name).title)
+        return Comparison(under_faults(mine, name, session), under_faults(player, name, session), fault=fault)
+    if isinstance(partner, str):
+        other = open_session(partner)
+        other.end()
+        other.goto(0)
+        is_own = session.free or session.branch.parent is not None
+        other.title = partner
+        return Comparison(
+            _main(session) if is_own else recorded(session.name, session.start, session.steps, session), other
+        )
     steps = getattr(partner, "steps", [])
     title = tr("branch {name}", name=getattr(partner, "name", ""))
-    return compare(_main(session), recorded(title, session.start, steps, session))
+    return compare(_main(session), recorded(title, getattr(partner, "start", None) or session.first, steps, session))
 
 
 def _main(session: Session) -> Session:

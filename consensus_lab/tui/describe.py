@@ -9,7 +9,7 @@ from typing import Any
 from consensus_lab.kernel import Address, Cast, Effect, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.trace import MICROSECOND, describe
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import (
     Choice,
     Crash,
@@ -21,6 +21,7 @@ from consensus_lab.sim import (
     Fire,
     Heal,
     HealAll,
+    Impossible,
     Partition,
     Pause,
     Submit,
@@ -124,3 +125,11 @@ def kinds(steps: Iterable[WorldStep]) -> list[str]:
     """The names of the messages delivered in these steps, in the order of their first appearance."""
     names = (type(step.choice.message).__name__ for step in steps if isinstance(step.choice, Deliver))
     return list(dict.fromkeys(names))
+
+
+def describe_error(error: Exception) -> str:
+    """Why something could not be done, as a sentence."""
+    if isinstance(error, Impossible):
+        choice = str(error).partition(f": {error.reason}")[0].removeprefix("cannot ")
+        return tr("Cannot {choice}: {reason}.", choice=choice, reason=translated(error.reason))
+    return translated(str(error))

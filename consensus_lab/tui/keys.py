@@ -62,6 +62,7 @@ GROUPS: dict[str, tuple[Key, ...]] = {
         Key("greater_than_sign", "turn(1)", ">", "", "the next branch"),
         Key("less_than_sign", "turn(-1)", "<", "", "the branch before"),
         Key("m", "compare", "m", "", "two runs side by side: a branch, the library's class, another protocol"),
+        Key("ctrl+s", "save_text", "^s", "", "save this branch as a scenario file in this folder"),
         Key("W", "save", "W", "", "save this branch as a trace in this folder"),
         Key("E", "save_test", "E", "", "save it up to here as a scenario that is also a pytest"),
     ),

@@ -8,19 +8,23 @@ from pathlib import Path
 
 from consensus_lab.board.deck import Telling, telling_of
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.cast import cast_words, protocol_reference
 from consensus_lab.kernel.display import NOTHING
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Record
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import scenario_files, words_of
+from consensus_lab.scenarios.catalogue import make_cast, scenario_files, words_of
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, without_script
+from consensus_lab.scenarios.further_requests import note_on_defaults
 from consensus_lab.scenarios.replay import load_trace
-from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Picker, Replay, Seeded, steps_of
+from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import outcome
 from consensus_lab.tui.session import Session
 
@@ -40,10 +44,24 @@ def open_session(name: str | None = None, *, step: int | None = None) -> Session
         session.source = name
         session.load(AT_ONCE)
     if step is None:
+        notice = session.notice
         session.goto(len(session.steps) if session.failure else 0)
+        session.notice = notice
     else:
         _goto(session, step, name)
     return session
+
+
+def free_session(board: Scenario) -> Session:
+    """The session of a free board. Raises BadInput if a rule fails at the start."""
+    session = of_performance(board.perform())
+    session.free, session.branch.left = True, 0
+    session.load(1)
+    return session
+
+
+def _from_its_files(cast: Cast) -> Cast:
+    return make_cast(protocol_reference(cast), cast_words(cast.parameters))
 
 
 def load_again(session: Session) -> Session:
@@ -51,10 +69,21 @@ def load_again(session: Session) -> Session:
 
     Raises BadInput, and then the old session can go on.
     """
-    fresh = open_session(session.source, step=0)
+    first = session.branches[0].start or session.first
+    if session.free:
+        fresh = free_session(without_script(_from_its_files(first.cast)))
+    else:
+        fresh = open_session(session.source, step=0)
+    roots, reasons = {id(first): fresh.branch}, []  # the first branch of each cast
     with rule_limit():
-        reasons = [fresh.repeat(branch.steps) for branch in session.branches]
-        fresh.repeat(session.steps[: session.cursor])
+        for branch in session.branches:
+            start = branch.start or session.first
+            if id(start) not in roots:
+                again = switched_on(_from_its_files(start.cast))
+                roots[id(start)] = Branch(branch.name, parent=fresh.branches[0], left=0, start=again)
+                fresh.branches.append(roots[id(start)])
+            reasons.append(fresh.repeat(branch.steps, roots[id(start)]))
+        fresh.repeat(session.steps[: session.cursor], roots[id(session.start)])
     if not any(reasons) and len(fresh.branches) == len(session.branches):
         fresh.branch = fresh.branches[session.branches.index(session.branch)]
     lost = next((reason for reason in reasons if reason), None) or _first_difference(session, fresh)
@@ -76,6 +105,8 @@ def _first_difference(old: Session, new: Session) -> str | None:
 def _open(path: Path, name: str) -> Session:
     if path.suffix == ".trace" and path.is_file():
         return of_record(*load_trace(path), name=path.name)
+    if name in FREE_BOARDS:
+        return free_session(free_board(name))
     return of_performance(scenario_of(name).perform())
 
 
@@ -100,6 +131,7 @@ def of_performance(performance: Performance) -> Session:
         failure=performance.failure,
     )
     session.polls, session.telling = dict(performance.polls), telling_of(performance)
+    session.notice = note_on_defaults(performance)
     return session
 
 

@@ -1,4 +1,4 @@
-"""Saves branches as trace files, like those of `consensus-lab run --trace`."""
+"""Saves branches as scenario files, or as traces like those of `consensus-lab run --trace`."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from rich.text import Text
 from consensus_lab.kernel.harmless import harmless, shortened
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.command_lines import shell_word
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_files
-from consensus_lab.scenarios.saved_scenario import python_text
+from consensus_lab.scenarios.saved_scenario import python_text, scenario_text
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import WorldTrace
 from consensus_lab.sim.trace_files import portable
@@ -34,8 +34,30 @@ def save(session: Session, branch: Branch | None = None) -> Path:
     while session.load(1024):
         pass
     path = free_path(session, "trace")
-    path.write_text(trace_text(session, branch or session.branch), encoding="utf-8")
+    branch = branch or session.branch
+    path.write_text(trace_text(session, branch), encoding="utf-8")
+    branch.saved = len(branch.steps)
     return path
+
+
+def save_as_text(session: Session, branch: Branch | None = None) -> Path:
+    """Write a branch as a scenario file. Raises like `save`."""
+    while session.load(1024):
+        pass
+    path, branch = free_path(session, "txt"), branch or session.branch
+    telling = session.telling.up_to(0 if session.free else branch.narrated, branch.left)
+    title = translated(session.title or session.name) + f": {branch.name}" * (branch.parent is not None)
+    start = branch.start or session.first
+    text = scenario_text(title, start, branch.steps, telling.captions, path.parent, telling.folds, telling.board)
+    path.write_text(text, encoding="utf-8")
+    branch.saved = len(branch.steps)
+    return path
+
+
+def unsaved(session: Session) -> list[Branch]:
+    """The viewer's own branches that have steps which are in no file."""
+    own = [branch for branch in session.branches if branch.parent is not None or session.free]
+    return [branch for branch in own if len(branch.steps) > branch.saved]
 
 
 def save_as_test(session: Session) -> Path:
@@ -45,6 +67,7 @@ def save_as_test(session: Session) -> Path:
     title = f"{session.title}, saved at step {session.cursor}"
     steps = session.steps[: session.cursor]
     path.write_text(python_text(title, session.start, steps, narration, path), encoding="utf-8")
+    session.branch.saved = max(session.branch.saved, len(steps))
     return path
 
 
@@ -61,7 +84,7 @@ def trace_text(session: Session, branch: Branch) -> str:
     """The branch as text. Its header names the scenario, so that its conditions apply after the last step, too."""
     scenario = next((name for name in (session.name, session.title) if name in scenario_files()), "")
     captions = {at: session.narration(at, branch) for at in range(len(branch.steps) + 1)}
-    header = portable(header_for(session.start.cast, scenario, session.picker), Path.cwd())
+    header = portable(header_for((branch.start or session.first).cast, scenario, session.picker), Path.cwd())
     return WorldTrace(branch.steps).text(header, captions)
 
 

@@ -15,7 +15,7 @@ from consensus_lab.board.branches import next_pick, why_nothing
 from consensus_lab.board.deck import Telling
 from consensus_lab.kernel import Cost, Violation
 from consensus_lab.kernel.trace import StepLine
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name, with_the_start
 from consensus_lab.scenarios.polls import Poll
@@ -26,7 +26,7 @@ from consensus_lab.sim.pickers import Diverged, Picker
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.world import Pick
 from consensus_lab.tui.branch import Branch
-from consensus_lab.tui.describe import branch_name
+from consensus_lab.tui.describe import branch_name, describe_error
 from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.stops import MOST_RECORDED, MOST_STEPS, OF_INTEREST, Stop
 
@@ -45,7 +45,8 @@ class Session:
         title: str = "",
         failure: str | None = None,
     ) -> None:
-        self.start = start
+        self.first = start
+        self.free = False  # a free board has no story: its main branch is the viewer's own, too
         self.picker = picker
         self.captions = captions or {}  # sentences, by the number of steps that stand before them
         self.name = name
@@ -66,6 +67,10 @@ class Session:
         self._checked: dict[int, tuple[World, tuple[Violation, ...]]] = {}  # by id: the entry keeps its world alive
 
     # -- what there is to see ----------------------------------------------------------------------------------------
+
+    @property
+    def start(self) -> World:
+        return self.branch.start or self.first
 
     @property
     def steps(self) -> list[WorldStep]:
@@ -158,7 +163,7 @@ class Session:
         """Each step of any branch that the viewer has seen, once, with the world before it."""
         for branch in self.branches:
             for number in range(branch.shared, branch.seen):
-                yield branch.steps[number - 1].world if number else self.start, branch.steps[number]
+                yield branch.steps[number - 1].world if number else branch.start or self.first, branch.steps[number]
 
     # -- loading -----------------------------------------------------------------------------------------------------
 
@@ -310,9 +315,9 @@ class Session:
         self.goto(len(branch.steps))
         return True
 
-    def repeat(self, steps: Sequence[WorldStep]) -> str | None:
+    def repeat(self, steps: Sequence[WorldStep], root: Branch | None = None) -> str | None:
         """Take these steps from the beginning, as far as they are still possible. Return why the rest is not."""
-        self.branch = self.branches[0]
+        self.branch = root or self.branches[0]
         self.goto(0)
         words = words_of(self.start.cast)
         for step in steps:
@@ -327,7 +332,7 @@ class Session:
     def _sisters(self) -> Iterator[Branch]:
         """This branch, and every other that has the same steps up to here and more after them."""
         for branch in sorted(self.branches, key=lambda branch: branch is not self.branch):
-            longer = len(branch.steps) > self.cursor
+            longer = len(branch.steps) > self.cursor and branch.start is self.branch.start
             if longer and (self.cursor == 0 or branch.steps[self.cursor - 1] is self.step):
                 yield branch
 
@@ -388,11 +393,3 @@ def in_time(steps: Iterator[WorldStep]) -> Iterator[WorldStep]:
         if step is None:
             return
         yield step
-
-
-def describe_error(error: Exception) -> str:
-    """Why something could not be done, as a sentence."""
-    if isinstance(error, Impossible):
-        choice = str(error).partition(f": {error.reason}")[0].removeprefix("cannot ")
-        return tr("Cannot {choice}: {reason}.", choice=choice, reason=translated(error.reason))
-    return translated(str(error))

@@ -8,28 +8,51 @@ action of a key is run at once, and the next key waits until a dialog has opened
 from __future__ import annotations
 
 import asyncio
+import unicodedata
 from typing import Any
 
 from textual import events
 from textual.app import App
 from textual.widgets import Input
 
+from consensus_lab.language.sentences import tr
+
 TURNS = 40
 """Turns of the event loop for a dialog to take a key. That needs a few: from its widget to the dialog, and to close."""
+CHINESE_SIGNS = {
+    "？": "question_mark",
+    "。": "full_stop",
+    "，": "comma",
+    "、": "slash",
+    "：": "colon",
+    "《": "less_than_sign",
+    "》": "greater_than_sign",
+}
+"""What a Chinese input method writes for these keys."""
 
 
 class KeysInOrder(App[None]):
     """An app that loses no key."""
 
+    _caps_lock = False
+
+    def takes_text(self, event: events.Key | events.Paste) -> bool:
+        """Give the event to a line that is being typed outside an `Input`. False if there is none."""
+        return False
+
     async def on_event(self, event: Any) -> None:
         if isinstance(event, events.InputEvent) and not self.screen_stack:
             return  # the app is ending, and Textual would raise
+        if isinstance(event, events.Key | events.Paste) and not event.is_forwarded and self.takes_text(event):
+            return
         if not isinstance(event, events.Key) or event.is_forwarded:
             await super().on_event(event)
             return
         screen = self.screen
         while not screen.is_mounted and screen.is_running:  # noqa: ASYNC110 - Textual's event for this is private
             await asyncio.sleep(0)
+        if not isinstance(self.focused, Input):
+            event = self._meant(event)
         by_textual = isinstance(self.focused, Input) or event.key == "escape" or not self.app_focus
         bound = None if by_textual else self.active_bindings.get(event.key)
         if bound is None or not await self.run_action(bound.binding.action, bound.node):
@@ -37,3 +60,29 @@ class KeysInOrder(App[None]):
         if len(self.screen_stack) > 1 or self.screen is not screen:
             for _ in range(TURNS):
                 await asyncio.sleep(0)
+
+    def _meant(self, event: events.Key) -> events.Key:
+        """The key that was pressed, where Caps Lock or a keyboard layout has made another of it.
+
+        A terminal does not report Caps Lock, and some letters have an action for each case. So a capital without an
+        action is taken as the sign that it is on, and the next small letter as the sign that it is off.
+        """
+        typed, bound = event.character or "", self.active_bindings
+        if typed in CHINESE_SIGNS:
+            return events.Key(CHINESE_SIGNS[typed], None)
+        letter = unicodedata.normalize("NFKC", typed)
+        if not letter.isascii():
+            self._warn(
+                tr("The keyboard has typed “{typed}”. Switch its layout or input method to English.", typed=typed)
+            )
+        elif letter.islower():
+            self._caps_lock = False
+        elif letter.isupper() and letter.lower() in bound and (self._caps_lock or letter not in bound):
+            if not self._caps_lock:
+                self._warn(tr("Caps Lock seems to be on. Capitals count as small letters until you type a small one."))
+            self._caps_lock, letter = True, letter.lower()
+        return event if letter == typed else events.Key(letter, letter)
+
+    def _warn(self, sentence: str) -> None:
+        self.clear_notifications()
+        self.notify(sentence, severity="warning", markup=False)

@@ -12,7 +12,6 @@ from consensus_lab.kernel import Links
 from consensus_lab.sim import Crash
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.catalogue import title_of
-from consensus_lab.tui.session import QUIET
 from consensus_lab.tui.widgets.lanes import GUTTER, LaneHeads
 from consensus_lab.tui.widgets.space_time import SpaceTimeView
 from tests.tui.screens import (
@@ -71,7 +70,7 @@ async def test_playing_stops_when_nothing_can_happen() -> None:
         while app.model.playing:
             await pilot.pause()
         assert app.model.session.cursor == 15
-        assert app.model.session.notice == QUIET
+        assert app.model.session.notice.startswith("Nothing can happen")
 
 
 @on_screen

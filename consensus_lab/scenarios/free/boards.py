@@ -128,7 +128,7 @@ def free_board(target: str, nodes: int | None = None, parameters: Parameters = (
     given = dict(parameters)
     if nodes is not None:
         given |= _sized(make_cast(name, own), nodes)
-    return _without_script(make_cast(name, (dict(own) | given).items()))
+    return without_script(make_cast(name, (dict(own) | given).items()))
 
 
 def anew(cast: Cast, nodes: int | None = None, parameters: Parameters = ()) -> Scenario:
@@ -137,7 +137,7 @@ def anew(cast: Cast, nodes: int | None = None, parameters: Parameters = ()) -> S
     resized = size is not None and nodes not in (None, size.count)
     dropped = () if cast.source else (*OF_ONE_RUN, *OF_ONE_SIZE * resized)
     sized = {} if nodes is None else _sized(cast, nodes)
-    return _without_script(recast(cast, {**dict.fromkeys(dropped), **dict(parameters), **sized}))
+    return without_script(recast(cast, {**dict.fromkeys(dropped), **dict(parameters), **sized}))
 
 
 def variants(cast: Cast) -> list[str]:
@@ -158,7 +158,7 @@ def _sized(cast: Cast, nodes: int) -> dict[str, str]:
     return {size.word: str(nodes)}
 
 
-def _without_script(cast: Cast) -> Scenario:
+def without_script(cast: Cast) -> Scenario:
     recipe = dict(cast_words(cast.parameters)).get(RECIPE)
     titles = {(each.protocol, dict(each.parameters).get(RECIPE)): each.title for each in FREE_BOARDS.values()}
     return Scenario(titles.get((cast.protocol, recipe), cast.protocol), cast, lambda stage: None, name=cast.protocol)

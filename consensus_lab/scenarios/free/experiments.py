@@ -111,6 +111,13 @@ def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) ->
     return Experiment(f"{node}: {text}", "", tuple(parameters.items()), (line,), note=in_vain(world, node))
 
 
+def submitted(choice: Submit, world: World) -> Experiment:
+    """A prepared request. A value for Paxos that the cast does not know is treated like a typed one."""
+    cast = world.cast
+    is_new = _proposers(cast) and cast.requests and (choice.to, choice.request) not in cast.requests
+    return Experiment(str(choice), "", (NO_REQUESTS,) * bool(is_new), (str(choice),), note=in_vain(world, choice.to))
+
+
 def in_vain(world: World, node: Address) -> str:
     """Why a request to this node will start nothing, if that is known. Else empty."""
     process = world.processes.get(node)

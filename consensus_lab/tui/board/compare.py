@@ -30,6 +30,7 @@ class TwoBoards:
     def __init__(self, comparison: Comparison, board: str = "", decks: Sequence[Deck] = ()) -> None:
         """`decks` are the rounds of both sides, if they have some already. Else one ends where the runs part."""
         self.sessions = (comparison.left, comparison.right)
+        self.fault = comparison.fault
         parted = comparison.first_difference
         telling = Telling(captions={} if parted is None else {parted - 1: []}, board=board)
         self.decks = decks or [Deck(side.start, side.steps, telling) for side in self.sessions]
@@ -52,6 +53,8 @@ class TwoBoards:
             parts.append(span(f"≠ {tr('the first difference')}", "amber", bold=True))
         elif self.first_difference is not None:
             parts.append(span(f"] {tr('first difference')}", "grey"))
+        if self.fault:
+            parts.insert(0, span(self.fault, "amber", bold=True))
         foot = Sheet().flow(((part, None) for part in parts), width)
         room = height - len(foot.lines)
         whole = self._beside(width, room) if width >= SIDE_BY_SIDE else None

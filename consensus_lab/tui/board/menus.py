@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from string import digits
 from typing import NamedTuple
 
@@ -12,6 +13,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
+from consensus_lab.scenarios.free.experiments import submitted
 from consensus_lab.scenarios.further_requests import requests_for
 from consensus_lab.sim import (
     Choice,
@@ -35,11 +37,20 @@ PAGE = 9
 """The entries that are shown together: a digit stands for each."""
 
 
+class Pressed(NamedTuple):
+    """The meaning of a click or of an entry that does what a key does."""
+
+    action: str
+
+
 class Offer(NamedTuple):
-    """`back` is 1 for a choice that takes the place of the round in sight."""
+    """`back` is 1 for a choice that takes the place of the round in sight.
+
+    A function in the place of a choice may return the next menu or a free board, and may raise BadInput.
+    """
 
     text: str
-    choice: Choice
+    choice: Choice | Pressed | Callable[[], object] | None
     back: int = 0
 
 
@@ -118,11 +129,11 @@ def _alone(world: World, node: Address) -> Partition:
     return Partition((frozenset({node}), frozenset(world.machines) - {node}))
 
 
-def _possible(world: World, entries: list[Offer]) -> list[Offer]:
-    return [entry for entry in entries if entry.choice.refusal(world) is None]
+def possible(world: World, entries: list[Offer]) -> list[Offer]:
+    return [entry for entry in entries if isinstance(entry.choice, Choice) and entry.choice.refusal(world) is None]
 
 
-def _by_digit(world: World) -> list[Address]:
+def by_digit(world: World) -> list[Address]:
     """The nodes for a menu. The largest family of numbered names comes first, so that the digit 3 means c3."""
     families = {node: node.rstrip(digits) for node in world.cast.addresses if node[-1:].isdecimal()}
     largest = max(families.values(), key=list(families.values()).count, default="")
@@ -131,19 +142,19 @@ def _by_digit(world: World) -> list[Address]:
 
 def crashes(model: BoardModel) -> Menu:
     world = model.world
-    return Menu(tr("Crash or restart which node?"), [_crash(world, node) for node in _by_digit(world)])
+    return Menu(tr("Crash or restart which node?"), [_crash(world, node) for node in by_digit(world)])
 
 
 def pauses(model: BoardModel) -> Menu:
     world = model.world
-    entries = [_pause(world, node) for node in _by_digit(world)]  # also those that are down, so that no digit moves
-    entries = entries if _possible(world, entries) else []
+    entries = [_pause(world, node) for node in by_digit(world)]  # also those that are down, so that no digit moves
+    entries = entries if possible(world, entries) else []
     return Menu(tr("Pause or resume which node?"), entries, tr("Every node is down."))
 
 
 def splits(model: BoardModel) -> Menu:
     world = model.world
-    entries = [Offer(node, _alone(world, node)) for node in _by_digit(world) if len(world.machines) > 1]
+    entries = [Offer(node, _alone(world, node)) for node in by_digit(world) if len(world.machines) > 1]
     return SplitMenu(tr("Cut off which nodes from the others?"), entries, tr("There is only one node."))
 
 
@@ -151,7 +162,7 @@ def timers(model: BoardModel) -> Menu:
     world = model.world
     running = [(node, armed.timer) for node, machine in world.machines.items() for armed in machine.timers]
     entries = [Offer(f"{node}: {message_text(timer)}", Fire(node, timer)) for node, timer in running]
-    return Menu(tr("Which timer fires?"), _possible(world, entries), tr("No timer can fire now."))
+    return Menu(tr("Which timer fires?"), possible(world, entries), tr("No timer can fire now."))
 
 
 def requests(model: BoardModel) -> Menu:
@@ -159,12 +170,16 @@ def requests(model: BoardModel) -> Menu:
     world, session = model.world, model.session
     further = requests_for(world, session.branches[0].steps, session.steps[: session.cursor], words_of(world.cast))
     wanted = dict.fromkeys([*(Submit(*request) for request in world.requests), *further])
-    entries = [Offer(f"{message_text(each.request)} → {each.to}", each) for each in wanted]
+    entries = [
+        Offer(f"{message_text(each.request)} → {each.to}", partial(model.try_out, submitted(each, world)))
+        for each in wanted
+        if each.refusal(world) is None
+    ]
     nothing = tr("The client has no further request for a node that is running.")
-    return Menu(tr("Submit which request?"), _possible(world, entries), nothing)
+    return Menu(tr("Submit which request?"), entries, nothing)
 
 
-def _on_their_way(world: World) -> list[Envelope]:
+def on_their_way(world: World) -> list[Envelope]:
     return [envelope for envelope in distinct(world.network.flight) if envelope.sender != envelope.to]
 
 
@@ -173,10 +188,10 @@ def _arrived(model: BoardModel) -> list[Envelope]:
     if model.at == 0:
         return []
     still = {envelope.serial for envelope in model.world.network.flight}
-    return [envelope for envelope in _on_their_way(model.deck.world(model.at - 1)) if envelope.serial not in still]
+    return [envelope for envelope in on_their_way(model.deck.world(model.at - 1)) if envelope.serial not in still]
 
 
-def _named(envelope: Envelope) -> str:
+def named(envelope: Envelope) -> str:
     return f"{envelope.sender} → {envelope.to} {message_text(envelope.message)}"
 
 
@@ -186,10 +201,10 @@ def _drop(envelope: Envelope) -> Drop:
 
 def losses(model: BoardModel) -> Menu:
     """The messages on their way. If there are none, those of the round in sight can be lost instead."""
-    flying = _possible(model.world, [Offer(_named(each), _drop(each)) for each in _on_their_way(model.world)])
+    flying = possible(model.world, [Offer(named(each), _drop(each)) for each in on_their_way(model.world)])
     if flying:
         return Menu(tr("Lose which of the messages that are on their way?"), flying)
-    arrived = [Offer(_named(each), _drop(each), back=1) for each in _arrived(model)]
+    arrived = [Offer(named(each), _drop(each), back=1) for each in _arrived(model)]
     return Menu(tr("Go back one round, and lose which message?"), arrived, tr("No message is on its way."))
 
 
@@ -204,7 +219,7 @@ def of_node(model: BoardModel, node: Address) -> Menu:
         *[Offer(tr("cut {node} off", node=node), _alone(world, node))] * (len(world.machines) > 1),
         Offer(tr("heal the network"), HealAll()),
     ]
-    return Menu(tr("What happens to {node}?", node=node), _possible(world, entries))
+    return Menu(tr("What happens to {node}?", node=node), possible(world, entries))
 
 
 def of_arrow(model: BoardModel, arrow: Arrow) -> Menu:
@@ -219,12 +234,12 @@ def of_arrow(model: BoardModel, arrow: Arrow) -> Menu:
 def _of_link(model: BoardModel, link: tuple[Address, Address]) -> Iterator[Offer]:
     for envelope in _arrived(model):
         if envelope.link == link:
-            yield Offer(tr("go back one round, and lose {message}", message=_named(envelope)), _drop(envelope), back=1)
-    for envelope in _on_their_way(model.world):
+            yield Offer(tr("go back one round, and lose {message}", message=named(envelope)), _drop(envelope), back=1)
+    for envelope in on_their_way(model.world):
         if envelope.link == link:
             again = Duplicate(envelope.sender, envelope.to, envelope.message)
-            lose = Offer(tr("lose {message}", message=_named(envelope)), _drop(envelope))
-            yield from _possible(model.world, [lose, Offer(tr("duplicate it"), again)])
+            lose = Offer(tr("lose {message}", message=named(envelope)), _drop(envelope))
+            yield from possible(model.world, [lose, Offer(tr("duplicate it"), again)])
 
 
 MENUS = {
@@ -235,4 +250,4 @@ MENUS = {
     "requests": requests,
     "timers": timers,
 }
-"""The menus that keys open."""
+"""The menus whose entries are single steps."""

@@ -15,16 +15,19 @@ from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.sim import Choice, RuleFailed, World
+from consensus_lab.scenarios.free.experiments import Experiment, carry_out
+from consensus_lab.sim import Choice, RuleFailed, World, WorldStep
 from consensus_lab.sim.world import Pick
 from consensus_lab.tui.branch import Branch
-from consensus_lab.tui.describe import branch_name
+from consensus_lab.tui.describe import branch_name, describe_error
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes, open_questions, proofs, take_votes
-from consensus_lab.tui.session import Session, describe_error
+from consensus_lab.tui.session import Session
 
 AT_ONCE = 1_000
 """The steps of a long trace that are read before its first round is shown. No round reaches across their end."""
+AHEAD = 30
+"""The most rounds that one key adds to a branch."""
 
 
 @dataclass
@@ -72,8 +75,8 @@ class BoardModel:
     def _begin(self, branch: Branch, steps: int) -> None:
         session = self.session
         telling = session.telling._replace(title=session.title or session.name, picker=session.picker)
-        telling = telling.up_to(branch.narrated, branch.left)
-        self._rounds[branch] = Rounds(Deck(session.start, branch.steps[:steps], telling), steps)
+        telling = telling.up_to(0 if session.free else branch.narrated, branch.left)
+        self._rounds[branch] = Rounds(Deck(branch.start or session.first, branch.steps[:steps], telling), steps)
 
     @property
     def at(self) -> int:
@@ -86,7 +89,7 @@ class BoardModel:
     @property
     def slide(self) -> Slide:
         slide = self.deck.slide(self.at)
-        if self.in_the_story:
+        if self.in_the_story or self.session.free:
             return slide
         story = self.deck_of(self.session.branches[0]).slide(self.left_at).frame
         seen = max(slide.at, last_round_within(self.deck, self.session.branch.seen))  # a branch has no end to count to
@@ -99,7 +102,7 @@ class BoardModel:
 
     @property
     def in_the_story(self) -> bool:
-        return self.session.branch.parent is None
+        return self.session.branch.parent is None and not self.session.free
 
     @property
     def left_at(self) -> int:
@@ -168,10 +171,19 @@ class BoardModel:
         self.go(self.at - (self.asking is None))
 
     def end(self) -> None:
-        """The last round that is known."""
+        """The last round that is known. From there a branch goes on until it is calm, or violates an invariant."""
+        for _ in range(AHEAD if self.at == self.deck.last and not self.in_the_story else 0):
+            if not self.play_on() or [one.opener for one in self.deck.rounds[-2:]] == ["idle"] * 2:
+                return
         while self.in_the_story and self.session.load(AT_ONCE):
             pass
         self.go(self.deck.last)
+
+    def play_on(self) -> bool:
+        """One round on. False if there is none, or if it has a question or a new violation for the viewer to see."""
+        at, alarm = self.at, self.deck.scene(self.at).alarm
+        self.forward()
+        return self.at > at and self.asking is None and bool(alarm or not self.deck.scene(self.at).alarm)
 
     def follow(self, direction: int) -> None:
         """Go to the next (1) or previous (-1) round with narration."""
@@ -248,9 +260,38 @@ class BoardModel:
         if done:
             self._show(self.deck.last)
 
+    def history(self, at: int) -> list[WorldStep]:
+        """The steps that lead to the world of a round."""
+        keep, picks = self.deck.path_to(at)
+        steps = self.session.steps[:keep]
+        for pick in picks:
+            steps.append((steps[-1].world if steps else self.session.start).step(*pick))
+        return steps
+
+    def try_out(self, experiment: Experiment, back: int = 0) -> None:
+        """Like `take`, for an experiment. Raises BadInput, and then nothing has changed."""
+        session, deck, at = self.session, self.deck, self.at - back
+        leaving = [str(pick.choice) for pick in leave_story(deck.world(at)) if experiment.choices]
+        experiment = experiment._replace(choices=(*leaving, *experiment.choices))
+        start, kept, new = carry_out(experiment, session.start, self.history(at))
+        branch = session.branch
+        if at < deck.last or self.in_the_story:
+            keep, picks = deck.path_to(at)
+            branch = branch.fork(keep, experiment.text)
+            branch.left = len(kept) if picks else branch.left
+            self._left_at[branch] = at if self.in_the_story else self.left_at
+            session.branches.append(branch)
+        session.branch, branch.steps = branch, [*kept, *new]
+        if start is not session.start:
+            branch.start, branch.saved = start, 0
+        if branch not in self._rounds or start is not deck.start:
+            self._begin(branch, len(kept))
+        self._show(self.deck.last)
+        session.notice = experiment.note
+
     def back_to_the_story(self) -> None:
         """Return to the round at which this branch has left the story. The branch is kept."""
-        if not self.in_the_story:
+        if not (self.in_the_story or self.session.free):
             left = self.left_at
             self.session.branch = self.session.branches[0]
             self._show(left)

@@ -4,42 +4,43 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import NamedTuple
 
 from consensus_lab.board.terminal import draw
-from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.tui.board.menus import Menu
+from consensus_lab.tui.board.menus import Menu, Pressed
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet, span
+from consensus_lab.tui.board.what_if import Line
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes
 
-
-class Pressed(NamedTuple):
-    """The meaning of a click that does what a key does."""
-
-    action: str
+TALL = 28
+"""From this height on the keys may take two lines."""
 
 
-def page(model: BoardModel, menu: Menu | None, width: int, height: int) -> Sheet:
-    """The slide. Notices take the place of its keys, and a question or a menu that of all its words."""
+def page(model: BoardModel, menu: Menu | None, width: int, height: int, speed: float = 0) -> Sheet:
+    """The slide. A question or a menu takes the place of its words, and in a story a notice that of its keys."""
     slide = model.slide
-    if not model.in_the_story:
-        slide = slide._replace(title=tr("Your own branch, from round {round}", round=model.left_at))
-    drawn = partial(draw, slide, width, keys="?", status=_status(model))  # the line of the keys is replaced here
-    drawing = drawn(height)
+    slide = slide._replace(title=_title(model, slide.title))
+    status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed) if speed else _status(model)
+    rows = 1 + (height >= TALL)
+    drawn = partial(draw, slide, width, keys="?", status=status)  # the line of the keys is replaced here
+    drawing = drawn(height - rows + 1)
     sheet = Sheet.of(drawing)
     keys = sheet.written() - 1
     indent = max(Sheet(sheet.lines[keys : keys + 1]).plain().find("?") - MARGIN, 0)  # as far as the renderer does
     inner = width - 2 * indent
     if menu is not None:
-        first, ways = sheet.written(drawing.words), [_menu(menu, inner)]
+        first, ways = (
+            sheet.written(drawing.words),
+            [_line(menu, inner) if isinstance(menu, Line) else _menu(menu, inner)],
+        )
     elif model.asking is not None:
         first, ways = sheet.written(drawing.words), list(_question(model.asking[1], inner))
     else:
         notices = _notices(model, inner)
-        first, ways = keys, [notices if notices.lines else _keys(model, inner)]
+        shows_keys = not (notices.lines and model.in_the_story)
+        first, ways = keys, [notices.add(_keys(model, inner, rows)) if shows_keys else notices]
     foot = next((way for way in ways if first + len(way.lines) <= height), ways[-1]).indented(indent)
     is_keys = first == keys
     if first + len(foot.lines) > height and len(foot.lines) > 1:  # only then does the picture become smaller
@@ -63,15 +64,40 @@ def _question(votes: Votes, width: int) -> Iterator[Sheet]:
 
 def _menu(menu: Menu, width: int) -> Sheet:
     entries = [
-        (span(f" {digit} {menu.text(place)} ", filled=place == menu.pointed), Pressed(f"offer('{digit}', '')"))
+        (
+            span(f" {digit} {menu.text(place)}".rstrip() + " ", filled=place == menu.pointed),
+            Pressed(f"offer('{digit}', '')"),
+        )
         for digit, place in enumerate(menu.page, 1)
     ]
     return Sheet().say(menu.title, width, "amber", bold=True).flow(entries, width, 1).say(menu.hint, width, "grey")
 
 
+def _line(line: Line, width: int) -> Sheet:
+    nodes = [
+        (span(f" {line.text(place)} ", filled=place == line.pointed), Pressed(f"offer('{digit}', '')"))
+        for digit, place in enumerate(line.page, 1)
+    ]
+    sheet = Sheet().flow([(span(line.title, "amber", bold=True), None), *nodes], width, 1)
+    sheet.flow([(span(f"› {line.typed}█", bold=True), None)], width)
+    if line.mistake:
+        sheet.say(line.mistake, width, "red")
+    elif line.examples:
+        sheet.say(tr("e.g. {examples}", examples=" · ".join(line.examples)), width, "grey")
+    return sheet.say(line.hint, width, "grey")
+
+
+def _title(model: BoardModel, title: str) -> str:
+    if model.session.free:
+        return tr("Free board: {title}", title=title)
+    return title if model.in_the_story else tr("Your own branch, from round {round}", round=model.left_at)
+
+
 def _status(model: BoardModel) -> str:
     """What stands at the right of the title."""
     session = model.session
+    if session.free:
+        return tr("a: run by itself   n: start anew")
     if not model.in_the_story:
         return tr("esc: back to the ensemble") if isinstance(session, LiveSession) else tr("esc: back to the story")
     if isinstance(session, LiveSession):
@@ -111,22 +137,29 @@ def _of_live(model: BoardModel) -> str:
     return tr("Nothing more comes. To follow servers that were started anew, run consensus-lab play --attach again.")
 
 
-def _keys(model: BoardModel, width: int) -> Sheet:
-    """One line. The keys for which it has no room are left out, those with the highest number first."""
+def _keys(model: BoardModel, width: int, rows: int) -> Sheet:
+    """The keys for which these rows have no room are left out, those with the highest number first."""
     healing = bool(model.world.network.cuts)
+    other = f"tab {translated(model.other_board)}"
     keys = [
         (0, tr("← → rounds"), "forward"),
-        (2, tr("c crash"), "menu('crashes')"),
-        (4, tr("x lose"), "menu('losses')"),
-        (2, tr("h heal"), "heal") if healing else (5, tr("P split"), "menu('splits')"),
-        (6, tr("s submit"), "menu('requests')"),
-        (7, tr("p pause"), "menu('pauses')"),
-        *[(3, f"tab {translated(model.other_board)}", "next_board")] * (len(model.deck.boards) > 1),
-        (1, tr("e steps"), "app.change_view"),
-        (2, tr("o stories"), "app.start_page"),
+        (1, tr("c crash"), "menu('crashes')"),
+        (2, tr("x lose"), "menu('losses')"),
+        (1, tr("h heal"), "heal") if healing else (2, tr("P split"), "menu('splits')"),
+        (6, tr("p pause"), "menu('pauses')"),
+        (3, tr("s submit"), "menu('requests')"),
+        (1, tr("w what if"), "menu('what_if')"),
+        (6, tr("a run"), "run"),
+        *[(4, other if width * rows > 90 else tr("tab view"), "next_board")] * (len(model.deck.boards) > 1),
+        (5, tr("e steps"), "app.change_view"),
+        (7, tr("m compare"), "app.compare"),
+        (8, tr("T theme"), "app.next_theme"),
+        (5, tr("o stories"), "app.start_page"),
         (0, tr("? help"), "help"),
-        (1, tr("q leave"), "app.quit"),
+        (4, tr("q leave"), "app.quit"),
     ]
-    while len(keys) > 1 and sum(columns(text) + 2 for _, text, _ in keys) - 2 > width - 2 * MARGIN:
+    while True:
+        sheet = Sheet().flow(((span(text, "grey"), Pressed(action)) for _, text, action in keys), width, 2)
+        if len(keys) == 1 or len(sheet.lines) <= rows:
+            return sheet
         keys.remove(max(reversed(keys), key=lambda key: key[0]))
-    return Sheet().flow(((span(text, "grey"), Pressed(action)) for _, text, action in keys), width, 2)

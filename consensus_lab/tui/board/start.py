@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-from functools import cache
 from typing import Any, NamedTuple
 
 from textual.app import ComposeResult
 from textual.binding import Binding
 
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.chapters import chapters
-from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.chapters import KEY_STORIES, chapters
+from consensus_lab.scenarios.free.boards import FREE_BOARDS
 from consensus_lab.tui.board.canvas import Canvas
 from consensus_lab.tui.board.keys import START_GROUPS
 from consensus_lab.tui.board.sheet import MARGIN, Place, Sheet, span
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.screens.catalogue import catalogue
+from consensus_lab.tui.screens.catalogue import about, catalogue
 from consensus_lab.tui.screens.dialog import Dialog
 from consensus_lab.tui.screens.help import HelpDialog
 
@@ -30,26 +28,17 @@ class Chapter(NamedTuple):
     place: int
 
 
-@cache
-def about(name: str) -> tuple[str, str]:
-    """The title and the summary of a story; for one that cannot be read, why."""
-    try:
-        story = load_scenario(name)
-    except BadInput as error:
-        return name, str(error)
-    return story.title, story.summary
-
-
 class Contents:
     """The chosen story, and the page that shows it."""
 
     def __init__(self, current: str = "", *, returns: bool = False) -> None:
         """`returns`: there is a run to return to."""
-        self.chapters = chapters()
+        self.chapters = {**chapters(), tr("Free boards"): list(FREE_BOARDS)}
         self.stories = [name for names in self.chapters.values() for name in names]
         self.chosen = current if current in self.stories else self.stories[0]
         self.returns = returns
         self._first = 0  # the first story of the chapter that is in sight
+        self._digits = ""  # those that have chosen the story
 
     @property
     def chapter(self) -> int:
@@ -57,10 +46,19 @@ class Contents:
 
     def move(self, by: int) -> None:
         """Choose another story. After the last of a chapter comes the first of the next."""
+        self._digits = ""
         self.chosen = self.stories[max(0, min(self.stories.index(self.chosen) + by, len(self.stories) - 1))]
 
     def open_chapter(self, place: int) -> None:
+        self._digits = ""
         self.chosen = list(self.chapters.values())[place % len(self.chapters)][0]
+
+    def type_digit(self, digit: str) -> None:
+        """Choose a story by its number. A digit continues the number before it, if the chapter is that long."""
+        names = list(self.chapters.values())[self.chapter]
+        self._digits = next((each for each in (self._digits + digit, digit) if 0 < int(each) <= len(names)), "")
+        if self._digits:
+            self.chosen = names[int(self._digits) - 1]
 
     def sheet(self, width: int, height: int) -> Sheet:
         inner = min(width, WIDEST)
@@ -69,17 +67,25 @@ class Contents:
     def _sheet(self, width: int, height: int) -> Sheet:
         names = list(self.chapters.values())[self.chapter]
         rule = Sheet().say("─" * (width - 2 * MARGIN), width, "faint")
-        name = [(span("consensus lab", bold=True), None), (span(tr("Choose a story to watch."), "grey"), None)]
+        name = [
+            (span("consensus lab", bold=True), None),
+            (span(tr("Choose a story. ★ marks the few that a lecture needs."), "grey"), None),
+        ]
         tabs = [
             (span(f" {translated(title)} ", bold=place == self.chapter, filled=place == self.chapter), Chapter(place))
             for place, title in enumerate(self.chapters)
         ]
         head = Sheet().flow(name, width).to(2).flow(tabs, width, 1).add(rule)
-        summaries = {each: Sheet().say(translated(about(each)[1]), width) for each in names}
+        free = tr(
+            "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."
+        )
+        summaries = {
+            each: Sheet().say(free if each in FREE_BOARDS else translated(about(each)[1]), width) for each in names
+        }
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
         foot.say(f"consensus-lab play {self.chosen}", width, "grey")
-        keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search")]
-        keys += [*[tr("esc back")] * self.returns, tr("? help"), tr("q leave")]
+        keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search"), tr("f free board")]
+        keys += [tr("? help"), tr("esc back") if self.returns else tr("q leave")]
         foot = foot.to(len(foot.lines) + 1).flow(((span(key, "grey"), None) for key in keys), width, 2)
         room = max(height - len(head.lines) - len(foot.lines), 3)
         return head.add(self._listed(names, width, room).to(room)).add(foot)
@@ -102,7 +108,7 @@ class Contents:
 
     def _row(self, number: int, name: str, width: int) -> Sheet:
         chosen = name == self.chosen
-        sign = f"{'▸' if chosen else ' '}{number:>2} "
+        sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in KEY_STORIES else ' '} "
         row = Sheet().say(translated(about(name)[0]), width - len(sign), "blue" if chosen else "ink", bold=chosen)
         for y, line in enumerate(row.lines):
             line[0] = span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")
@@ -114,7 +120,8 @@ class StartPage(Dialog[str]):
     """Fills the window. Answers with the name of a story, or with None to return to the run below it."""
 
     DEFAULT_CLASSES = "board"
-    BINDINGS = [Binding(key.keys, key.action) for keys in START_GROUPS.values() for key in keys]
+    BINDINGS = [Binding(key.keys, key.action) for keys in START_GROUPS.values() for key in keys if key.action]
+    BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
 
     def __init__(self, contents: Contents, colours: Colours) -> None:
         super().__init__("")
@@ -129,6 +136,13 @@ class StartPage(Dialog[str]):
 
     def action_open(self) -> None:
         self.dismiss(self.contents.chosen)
+
+    def action_free_board(self) -> None:
+        self.dismiss(self.contents.chosen.partition("/")[0])
+
+    def action_digit(self, digit: str) -> None:
+        self.contents.type_digit(digit)
+        self.canvas.draw()
 
     def action_back(self) -> None:
         if self.contents.returns:

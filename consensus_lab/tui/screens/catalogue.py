@@ -1,31 +1,55 @@
-"""The catalogue: every scenario by protocol, to be searched by its title."""
+"""The catalogue: every story by protocol and every free board, to be searched by a teacher's words."""
 
 from __future__ import annotations
 
-from pathlib import Path
+from functools import cache
 
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.chapters import KEY_STORIES, search
+from consensus_lab.scenarios.free.boards import FREE_BOARDS
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.screens.dialog import SearchDialog
 
 
+class Catalogue(SearchDialog):
+    """The best matches come first, so each names its protocol."""
+
+    def matches(self, typed: str) -> list[tuple[str, str | None]]:
+        if not typed.strip():
+            return [(str(words), name) for words, name in self.entries]
+        rows = {name: str(words) for words, name in self.entries if name}
+        by_title = search(typed, {name: f"{row} {about(name)[0]}" for name, row in rows.items()})
+        found = by_title or search(typed, {name: f"{row} {translated(about(name)[1])}" for name, row in rows.items()})
+        return [(f"{rows[name]} ({name.partition('/')[0]})", name) for name in found]
+
+
 def catalogue(current: str) -> SearchDialog:
-    """The dialog that answers with the name of a scenario."""
+    """The dialog that answers with the name of a scenario or of a free board."""
     entries: list[tuple[str, str | None]] = []
     protocol = ""
     for name in scenario_files():
         if name.partition("/")[0] != protocol:
             protocol = name.partition("/")[0]
             entries.append((protocol, None))
-        entries.append((f"  {title_of(name)}", name))
-    return SearchDialog(tr("scenarios"), entries, current)
+        entries.append((f"{'★' if name in KEY_STORIES else ' '} {title_of(name)}", name))
+    entries.append((tr("Free boards"), None))
+    entries += [("  " + tr("Free board: {title}", title=title_of(name)), name) for name in FREE_BOARDS]
+    return Catalogue(tr("scenarios"), entries, current)
+
+
+@cache
+def about(name: str) -> tuple[str, str]:
+    """The title and the summary of a story, in English; for one that cannot be read, why."""
+    if name in FREE_BOARDS:
+        return FREE_BOARDS[name].title, ""
+    try:
+        story = load_scenario(name)
+    except BadInput as error:
+        return name, str(error)
+    return story.title, story.summary
 
 
 def title_of(name: str) -> str:
-    """The title of a shipped scenario; for one that cannot be read, why."""
-    try:
-        return translated(load_scenario(name).title)
-    except BadInput as error:
-        return f"{Path(name).name}: {error}"
+    return translated(about(name)[0])

@@ -47,6 +47,8 @@ class CompareScreen(Dialog[None]):
         self.models = [ViewModel(side) for side in (comparison.left, comparison.right)]
 
     def compose(self) -> ComposeResult:
+        if self.comparison.fault:
+            yield Static(self.comparison.fault, markup=False)
         with Horizontal():
             for side in ("left", "right"):
                 with Vertical(id=side):

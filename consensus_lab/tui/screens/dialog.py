@@ -143,8 +143,11 @@ class SearchDialog(ChooseDialog[Any]):
             listed.highlighted = first_choice(self.found)
         return [Prompt(placeholder=self.placeholder), listed]
 
+    def matches(self, typed: str) -> Sequence[tuple[str, Any]]:
+        return matching([(str(words), value) for words, value in self.entries], typed)
+
     def on_input_changed(self, event: Input.Changed) -> None:
-        self.found = matching([(str(words), value) for words, value in self.entries], event.value)
+        self.found = list(self.matches(event.value))
         options = self.query_one(OptionList)
         options.clear_options()
         options.add_options([Option(words, disabled=value is None) for words, value in self.found])
@@ -192,6 +195,19 @@ def matching(entries: Sequence[tuple[str, Any]], typed: str) -> list[tuple[str, 
             found += [heading] if heading is not None and heading not in found else []
             found.append((text, value))
     return found
+
+
+class LeaveDialog(ChooseDialog[bool]):
+    """Answers whether to save before leaving, or None to stay."""
+
+    BINDINGS = [Binding("q", "dismiss(False)"), Binding("s,S", "dismiss(True)")]
+
+    def __init__(self, count: int) -> None:
+        entries = [
+            (tr("s  save as scenario files in this folder, and leave"), True),
+            (tr("q  leave without saving"), False),
+        ]
+        super().__init__(tr("Branches that are not saved: {count}", count=count), entries, True, tr("esc stays"))
 
 
 class AskNumber(Dialog[int]):

@@ -31,23 +31,17 @@ SIGNS = (
     ("•", "changed by the last step"),
     ("■ □", "a record on disk; one that a crash would still lose"),
 )
-BOARD_SIGNS = (
-    ("─▶", "a message arrives in this round"),
-    ("╌▷", "it is still on its way"),
-    ("─✗", "it is refused, or lost"),
-    ("╎ ╎", "a dashed box is expected; a dashed node is down"),
-    ("│ │", "a hollow box is tentative"),
-    ("███", "a filled box is final"),
-    ("+", "new in this round"),
-    ("✗", "a node that is down; in a box: it is gone since this round"),
-)
+BOARD_SIGNS = ()
+Signs = Sequence[tuple[str | Text, str]]
 
 
 class HelpDialog(Dialog[None]):
     """Keys and signs."""
 
-    def __init__(self, groups: Mapping[str, Sequence[Key]] = GROUPS, signs: Sequence[tuple[str, str]] = SIGNS) -> None:
-        super().__init__(tr("help"), tr("↑↓ scrolls · esc closes"))
+    def __init__(self, groups: Mapping[str, Sequence[Key]] = GROUPS, signs: Signs = SIGNS) -> None:
+        super().__init__(
+            tr("help"), tr("↑↓ scrolls · end: the marks · esc closes" if signs else "↑↓ scrolls · esc closes")
+        )
         self.groups, self.signs = groups, signs
 
     def content(self) -> list[Any]:
@@ -57,7 +51,7 @@ class HelpDialog(Dialog[None]):
         self.query_one(VerticalScroll).focus()
 
 
-def key_table(groups: Mapping[str, Sequence[Key]] = GROUPS, signs: Sequence[tuple[str, str]] = SIGNS) -> Table:
+def key_table(groups: Mapping[str, Sequence[Key]] = GROUPS, signs: Signs = SIGNS) -> Table:
     """Keys and signs in two columns."""
     table = Table.grid(padding=(0, 2))
     table.add_column(no_wrap=True, justify="right")
@@ -67,7 +61,7 @@ def key_table(groups: Mapping[str, Sequence[Key]] = GROUPS, signs: Sequence[tupl
         for key in keys:
             table.add_row(Text(key.shown, "bold"), tr(key.does))
     if signs:
-        table.add_row("", Text(tr("Signs"), "bold italic"))
+        table.add_row("", Text(tr("What the marks mean"), "bold italic"))
     for sign, meaning in signs:
-        table.add_row(Text(sign, "bold"), tr(meaning))
+        table.add_row(Text.assemble(sign, style="bold"), tr(meaning))
     return table

@@ -46,7 +46,14 @@ class SpaceTimeView(Pane):
 
     def _renew(self, model: ViewModel, colours: Colours, width: int) -> bool:
         """Start a new drawing when the branch, the width, the theme or a choice of the viewer has changed."""
-        same = (model.session, model.session.branch, width, colours, model.hidden, model.marked)
+        same = (
+            (model.session, id(model.session.start)),
+            model.session.branch,
+            width,
+            colours,
+            model.hidden,
+            model.marked,
+        )
         if self._of == same:
             return False
         kept = self._of[:3] == same[:3] and self._of[4:5] == same[4:5]

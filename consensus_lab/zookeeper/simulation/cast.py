@@ -12,6 +12,7 @@ from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
 from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient, stay_connected
+from consensus_lab.zookeeper.simulation.late_client import LateClient
 from consensus_lab.zookeeper.simulation.live_server import Detail
 from consensus_lab.zookeeper.simulation.replaced_parts import refuse_unless_part
 from consensus_lab.zookeeper.simulation.server_process import ZooKeeperServer
@@ -60,6 +61,7 @@ def cast(
     slow_sync: bool = False,
     snap_count: int = 0,
     caller: type[Caller] | None = None,
+    late: int = 0,
 ) -> Cast:
     """One server, and clients that all run `recipe`. Without a recipe they wait for commands.
 
@@ -70,7 +72,7 @@ def cast(
     disk, and connections never break, but `expiries` sessions may expire at any moment.
     `buckets`: sessions expire in buckets of two seconds. `slow_sync`: a write waits in Sync until the disk reports.
     `snap_count`: take a snapshot after so many writes. With a `caller`, the recipe is a class whose methods are called
-    by `Call` commands. Raises ValueError for parameters that do not fit.
+    by `Call` commands. The last `late` clients start at the command `Connect`. Raises ValueError.
     """
     nodes = tuple(nodes)
     parameters = non_defaults(cast, locals())
@@ -79,14 +81,16 @@ def cast(
     store = store or ("fenced" if store_kind else "")
     _refuse_misfits(store, part, nodes, None if caller else recipe)
     names = numbered("clients", "c", clients)
-    opened, detail = names if connected else (), _detail(Detail(buckets, slow_sync, snap_count), bare=bare)
+    refuse_unless(0 <= late <= clients, f"late must be 0 to {clients}, not {late}")
+    early = names[: clients - late]
+    opened, detail = early if connected else (), _detail(Detail(buckets, slow_sync, snap_count), bare=bare)
     client = ZooKeeperClient if caller is None else _called_by(caller, recipe, bare)
     server = (UnorderedZooKeeperServer if caller else ZooKeeperServer)(
         clients=opened, nodes=nodes, expiries=expiries, bare=bare, part=part, port_first=port_first, detail=detail
     )
     processes: dict[Address, Process] = {SERVER: server}
     for number, name in enumerate(names, 1):
-        processes[name] = client(
+        processes[name] = (client if name in early else LateClient)(
             server=SERVER, store=store and STORE, recipe=recipe, opened=number * connected, bare=bare, part=part
         )
     if store:
