@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import Board, Chip, Grid, Path, Tree
+from consensus_lab.kernel.picture import PENCIL, Board, Chip, Grid, Path, Tree
 from consensus_lab.language.sentences import tr
 
 
@@ -15,7 +15,7 @@ def with_changes(old: Board, new: Board) -> Board:
         woken = len({watch.node for watch in tree.watches if watch.fires})
         wakes = tr("{count} client is woken" if woken == 1 else "{count} clients are woken", count=woken)
         note = Chip(" · ".join(filter(None, (wakes, new.note.text))), "amber")
-        return new._replace(body=tree, note=note if woken else new.note)
+        return new._replace(body=tree, note=note if woken and new.note.tone != "red" else new.note)
     return new
 
 
@@ -42,6 +42,7 @@ def _tree(old: Tree, new: Tree) -> Tree:
         watch._replace(fires=True)
         for watch in old.watches
         if watch not in new.watches and watch.path in items and _has_changed(old, new, watch.path)
+        if not any(item.chip.text.startswith(PENCIL) for item in items.values())  # then its event waits for the disk
     )
     return Tree(items, (*new.watches, *fired))
 

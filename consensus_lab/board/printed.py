@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.board.text import width_of, wrapped
@@ -31,6 +32,7 @@ def _words(slide: Slide, asked: Poll | None) -> Iterator[str]:
     """The first narration after a question comes with its answer."""
     yield slide.sentence
     yield slide.narration and f"> {slide.narration}"
+    yield timer_in_words(slide.scene)
     if asked and slide.narration:
         yield tr("The right answer: {answer}", answer=asked.answers[asked.right])
     if slide.question:

@@ -3,28 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import permutations
 from typing import Any
 
 from consensus_lab.board.default import role_of
 from consensus_lab.board.rounds import content_of
 from consensus_lab.board.slide import Arrow, Card, Fate, Scene
-from consensus_lab.kernel import CLIENT, Address, Send
+from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
 from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.facts import with_articles
 from consensus_lab.kernel.picture import Board, Chip, Grid
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import Drop, Reset
 
+Split = tuple[int, tuple[tuple[Address, ...], ...]]
+"""The number of steps before a partition, and its sides. Without sides it is the end of one."""
+FOREMOST = ("Agreement", "AC1", "ATOMIC", "SameLog", "ALONE", "ONE", "Durable", "Linearizable", "Validity", "Learned")
+"""What protocols promise their users. Other invariants are steps in their proofs, so they are named later."""
 
-def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], is_sound: bool = False) -> Scene:
+
+def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], is_sound: bool = False, timer: str = "") -> Scene:
     """The picture of a world. `is_sound`: it is known to violate no invariant."""
     rows = board.body.rows if isinstance(board.body, Grid) else ()
     drawn = [node for node in world.cast.addresses if node in board.badges or node in rows]
     cards = tuple(_card(world, node, board.badges.get(node, Chip())) for node in drawn)
     cuts = frozenset(link for link, _ in world.network.cuts)
     arrows = tuple(arrow for arrow in arrows if not _is_inside_a_client(arrow, world))
-    return Scene(board, cards, arrows, cuts, _sides(world.cast.addresses, cuts), "" if is_sound else _alarm(world))
+    alarm = "" if is_sound else _alarm(world)
+    return Scene(board, cards, arrows, cuts, _sides(world.cast.addresses, cuts), alarm, timer)
 
 
 def _is_inside_a_client(arrow: Arrow, world: World) -> bool:
@@ -49,8 +58,10 @@ def _card(world: World, node: Address, badge: Chip) -> Card:
     if not machine.up:
         return Card(node, role, Chip(tr("✗ down"), "red"), "down")
     if machine.paused:
-        return Card(node, role, Chip(tr("‖ paused"), "amber"), "paused")
-    return Card(node, role, badge)
+        keeps = badge.text.startswith(("★", "☆"))  # that it has not given up its office is the point of a pause
+        paused = badge._replace(text=f"‖ {badge.text}") if keeps else Chip(tr("‖ paused"), "amber")
+        return Card(node, role, paused, "paused", bool(machine.unwritten))
+    return Card(node, role, badge, "up", bool(machine.unwritten))
 
 
 def _sides(nodes: Sequence[Address], cuts: frozenset[tuple[Address, Address]]) -> tuple[tuple[Address, ...], ...]:
@@ -60,6 +71,13 @@ def _sides(nodes: Sequence[Address], cuts: frozenset[tuple[Address, Address]]) -
     reach = {node: tuple(other for other in nodes if (node, other) not in cuts) for node in nodes}
     is_clean = all(reach[other] == side for side in reach.values() for other in side)
     return tuple(dict.fromkeys(reach.values())) if is_clean else ()
+
+
+def with_split(scene: Scene, splits: Sequence[Split], cursor: int) -> Scene:
+    """The scene after so many steps of real servers, whose partitions are no steps of the simulator."""
+    sides = next((sides for since, sides in reversed(splits) if since <= cursor), ())
+    cuts = frozenset((one, other) for here, there in permutations(sides, 2) for one in here for other in there)
+    return replace(scene, cuts=cuts, sides=sides) if cuts else scene
 
 
 def cuts_in_words(scene: Scene) -> str:
@@ -74,31 +92,38 @@ def cuts_in_words(scene: Scene) -> str:
     return tr("✂ Cut: {links}", links=tr(", ").join(links)) if links else ""
 
 
+def timer_in_words(scene: Scene) -> str:
+    """The timer that fires next; empty if none is to be shown."""
+    return scene.timer and tr("◷ next timer: {timer}", timer=scene.timer)
+
+
 def _alarm(world: World) -> str:
-    """The first violated invariant with its witness, and the names of the others."""
-    violations = world.violations()
+    """The most important violated invariant in words, its witness, and at the end the names of all."""
+    rank = {name: place for place, name in enumerate(FOREMOST)}
+    violations = sorted(world.violations(), key=lambda each: rank.get(each.invariant.name, len(rank)))
     if not violations:
         return ""
-    first, *others = violations
-    violation = tr("✗ {name} is violated: {why}", name=first.invariant.in_words, why=translated(first.witness))
-    more = tr(", ").join(other.invariant.name for other in others)
-    return tr("{violation} (also {names})", violation=violation, names=more) if more else violation
+    claim, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
+    names = tr(", ").join(each.invariant.name for each in violations)
+    return tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why.rstrip(".。"), names=names)
 
 
 def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: World) -> tuple[Arrow, ...]:
     """The messages that arrived or were lost in a round; if there are none, those that it sent. Then the answers.
 
-    Of several messages between two nodes the first stands for all, unless the same kind goes both ways.
+    Of several messages between two nodes the first kind stands for all, unless the same kind goes both ways. Of that
+    kind the last is drawn, because the picture shows the state after it. A loss is always drawn.
     """
     found = [arrow for step in shown if (arrow := _arrow_of(step))]
     if not found:
         found += _sent(steps, after)
     answers = [_arrow(sender, CLIENT, message, "arrived") for sender, to, message in _sends(steps) if to == CLIENT]
-    kept: dict[tuple[Address, Address], Arrow] = {}
+    kept: dict[tuple[Address, Address, bool], Arrow] = {}
     for arrow in found + answers:
-        back = kept.get((arrow.to, arrow.sender))
-        if arrow.sender != arrow.to and (back is None or back.name == arrow.name):
-            kept.setdefault((arrow.sender, arrow.to), arrow)
+        sender, to, is_lost = key = arrow.sender, arrow.to, arrow.fate == "lost"
+        first = kept.get(key) or (arrow if is_lost else kept.get((to, sender, False), arrow))
+        if sender != to and first.name == arrow.name:
+            kept[key] = arrow
     return tuple(kept.values())
 
 
@@ -113,8 +138,8 @@ def lost_with_connection(before: World, step: WorldStep) -> Iterator[Arrow]:
 
 def _arrow_of(step: WorldStep) -> Arrow | None:
     choice = step.choice
-    if not isinstance(choice, Deliver | Drop | Submit):
-        return None
+    if not isinstance(choice, Deliver | Drop | Submit) or isinstance(content_of(choice), Disconnected):
+        return None  # a node notices by itself that a connection has ended: nobody sends that
     fate: Fate = "lost" if isinstance(choice, Drop) else "refused" if step.refusal else "arrived"
     return _arrow(CLIENT if isinstance(choice, Submit) else choice.sender, choice.to, content_of(choice), fate)
 
@@ -140,5 +165,6 @@ def _sends(steps: Sequence[WorldStep]) -> Iterator[tuple[Address, Address, Any]]
 
 
 def _arrow(sender: Address, to: Address, message: Any, fate: Fate) -> Arrow:
-    label = message_text(message)
-    return Arrow(sender, to, label, label.partition(" ")[0], fate)
+    """A message whose key fields would be cryptic has a method `on_arrow`, which words its label."""
+    text = message_text(message)
+    return Arrow(sender, to, message.on_arrow() if hasattr(message, "on_arrow") else text, text.partition(" ")[0], fate)

@@ -17,8 +17,9 @@ Fate = Literal["arrived", "refused", "lost", "flying"]
 class Arrow(NamedTuple):
     """A message of this round. `label` is the message with its key facts, and `name` its kind alone.
 
-    A renderer that has no room for the label shows the name; it never cuts either. The sender of a request and the
-    receiver of an answer is ``client``, which is no node. Either end may be a node that the board leaves out.
+    A renderer that has no room for the label shows its gist or the name, and cuts no word.
+    The sender of a request and the receiver of an answer is ``client``, which is no node.
+    Either end may be a node that the board leaves out.
     """
 
     sender: Address
@@ -26,6 +27,12 @@ class Arrow(NamedTuple):
     label: str
     name: str
     fate: Fate
+
+    @property
+    def gist(self) -> str:
+        """The label without what it has in brackets."""
+        first, bracket, _ = self.label.partition(" (")
+        return f"{first} …" if bracket else first
 
 
 class Card(NamedTuple):
@@ -35,6 +42,7 @@ class Card(NamedTuple):
     role: str
     badge: Chip
     status: Literal["up", "down", "paused"] = "up"
+    writing: bool = False  # it has records that are not on its disk yet
 
 
 @dataclass(frozen=True)
@@ -47,6 +55,7 @@ class Scene:
     cuts: frozenset[tuple[Address, Address]] = frozenset()  # (sender, receiver) of each cut link
     sides: tuple[tuple[Address, ...], ...] = ()  # the groups of nodes, if the cuts are a clean partition
     alarm: str = ""  # the invariants that are violated, as a sentence
+    timer: str = ""  # the timer that fires next, in a few words
 
 
 @dataclass(frozen=True, eq=False)

@@ -31,6 +31,12 @@ def width_of(text: str) -> int:
     return sum(map(letter_width, printable(text)))
 
 
+def shortened(text: str, width: int) -> str:
+    """A text of at most this width. It keeps both ends, because names such as those of znodes differ at the end."""
+    texts = (f"{text[:kept]}…{text[-kept:]}" for kept in range(width // 2, 0, -1))
+    return text if width_of(text) <= width else next((short for short in texts if width_of(short) <= width), "…")
+
+
 @lru_cache(maxsize=1024)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
     """Lines of at most this width. Only a word that is wider than a line goes on in the next."""

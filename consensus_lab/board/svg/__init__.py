@@ -16,6 +16,7 @@ from html import escape
 from math import ceil
 from typing import NamedTuple
 
+from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.svg.arrows import draw_cuts, draw_traffic
 from consensus_lab.board.svg.footer import Footer, cut_links, keys_of, legend
@@ -23,6 +24,7 @@ from consensus_lab.board.svg.plans import Plan, plan_for
 from consensus_lab.board.svg.seats import draw_nodes
 from consensus_lab.board.svg.shapes import Box, clean, rectangle
 from consensus_lab.board.svg.style import NARROW, WIDE, Size, rules, variables
+from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import language
 
 __all__ = ["NARROW", "WIDE", "Picture", "Size", "picture", "svg"]
@@ -93,5 +95,6 @@ def _scene(scene: Scene, plan: Plan, size: Size) -> tuple[list[str], float]:
 def _footer(scene: Scene, footer: Footer) -> Footer:
     footer.say(scene.board.note)
     footer.say(cut_links(scene))
+    footer.say(Chip(timer_in_words(scene), "amber"))
     footer.alarm(scene.alarm)
     return footer

@@ -21,7 +21,7 @@ from consensus_lab.language.sentences import language, tr
 FEW = 5
 """Up to so many arrows with different labels each have their own. More share one label for each sender."""
 MANY = 8
-"""More arrows than these are thin, share one line for both directions, and are labelled with their names only."""
+"""More arrows than these are thin, and are labelled with their names only."""
 REACHES: dict[Fate, float] = {"arrived": 1, "refused": 1, "lost": 0.72, "flying": 0.72}
 PLACES = (0.5, 0.36, 0.64, 0.22, 0.78)
 
@@ -51,28 +51,36 @@ def fate_words(arrow: Arrow) -> tuple[str, ...]:
 
 
 def draw_arrow(way: Route, arrow: Arrow, thin: bool = False) -> str:
-    """A message that has not arrived is dashed. One that is lost ends in a cross, and one that is refused at a bar."""
-    tone = "grey" if arrow.fate == "lost" else tone_of(arrow.label)
-    line = way.part(0, 1 - min(0.4, 6 / max(way.length, 1)))
-    inside = path(line.way, f"way {tone}{' broken' * (arrow.fate in ('lost', 'flying'))}{' thin' * thin}")
-    if arrow.fate == "lost":
-        inside += turned("M-10 -5l10 10m0 -10l-10 10", "red" if thin else "thick red", way.end, way.control)
-    elif arrow.fate == "refused":
-        inside += tip(line.end, way.control, tone) + turned("M-2 -8v16", "thick red", way.end, way.control)
-    else:
-        inside += tip(way.end, way.control, tone)
+    """A message, with its facts for the scripts of a page."""
+    inside = shaft(way, arrow.fate, tone_of(arrow.label), thin)
     return group("arrow", inside, **{"from": arrow.sender}, to=arrow.to, name=arrow.name, fate=arrow.fate)
 
 
+def shaft(way: Route, fate: str, tone: str, thin: bool = False) -> str:
+    """A message that has not arrived is dashed. One that is lost ends in a cross, and one that is refused in ⊘."""
+    line = way.part(0, 1 - min(0.6, (12 if fate == "refused" else 6) / max(way.length, 1)))
+    tone = "grey" if fate == "lost" else tone
+    drawn = path(line.way, f"way {tone}{' broken' * (fate in ('lost', 'flying'))}{' thin' * thin}")
+    if fate == "lost":
+        return drawn + turned("M-10 -5l10 10m0 -10l-10 10", "red" if thin else "thick red", way.end, way.control)
+    if fate == "refused":
+        return drawn + turned("M0 0a6 6 0 0 0 -12 0a6 6 0 0 0 12 0m-2 -4l-8 8", "hollow amber", way.end, way.control)
+    return drawn + tip(way.end, way.control, f"{tone} idle" if fate == "flying" else tone)
+
+
+def draw_cut(way: Route) -> str:
+    """A dotted line with two strokes across it."""
+    return path(way.way, "dotted red") + turned("M-5 7l4 -14m6 0l-4 14", "thick red", way.point(0.5), way.point(0.45))
+
+
 def draw_cuts(stage: Stage, cuts: frozenset[tuple[str, str]]) -> list[str]:
-    """A dotted line with two strokes across it for each link that is cut, in one direction or in both."""
+    """Each link that is cut, in one direction or in both."""
     seated, parts = {seat.name for seat in stage.seats}, []
     for sender, to in sorted(cuts):
         both = (to, sender) in cuts
         if sender != to and sender in seated and to in seated and not (both and sender > to):
             way = route(stage, sender, to)
-            inside = path(way.way, "dotted red") + ("" if both else tip(way.end, way.control, "faint"))
-            inside += turned("M-5 7l4 -14m6 0l-4 14", "thick red", way.point(0.5), way.point(0.45))
+            inside = draw_cut(way) + ("" if both else tip(way.end, way.control, "faint"))
             parts.append(group("cut", inside, **{"from": sender}, to=to))
     return parts
 
@@ -99,7 +107,7 @@ def _bundles(stage: Stage, arrows: Sequence[Arrow]) -> list[Bundle]:
     ways: dict[tuple[str, str], dict[Fate, list[Arrow]]] = {}
     for arrow in arrows:
         ways.setdefault((arrow.sender, arrow.to), {}).setdefault(arrow.fate, []).append(arrow)
-    apart = {ends: ends[::-1] in ways and len(ways) <= MANY for ends in ways}
+    apart = {ends: ends[::-1] in ways for ends in ways}
     return [
         Bundle(tuple(same), route(stage, sender, to, 2 * lane + apart[sender, to]).part(0, REACHES[fate]))
         for (sender, to), fates in ways.items()

@@ -5,21 +5,23 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import lru_cache
 
+from consensus_lab.board.legend import in_sight, marks
 from consensus_lab.board.slide import Arrow, Scene
-from consensus_lab.board.svg.arrows import draw_arrow, fate_words
+from consensus_lab.board.svg.arrows import REACHES, draw_arrow, draw_cut, fate_words, shaft
 from consensus_lab.board.svg.routes import Route
 from consensus_lab.board.svg.seats import guest_name
-from consensus_lab.board.svg.shapes import Box, chip_in, path, rectangle, write
+from consensus_lab.board.svg.shapes import Box, chip_in, corner_sign, path, rectangle, write
 from consensus_lab.board.svg.style import Size
 from consensus_lab.board.svg.text import block, line_height
-from consensus_lab.kernel.picture import Chip, Tree
+from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import tr
 
 ARROW, SAMPLE = 38, 20
 MOST_LINES = 3
 """More lines of messages than these are joined: first those of one kind, then all that go the same way."""
 Key = tuple[str, Chip | str]
-"""An entry of the legend: its words, and a chip or the classes of a line."""
+"""An entry of the legend: its words, and a chip or the name of a mark."""
+LINES = {"owner": "thin grey", "watches": "watch ink", "fires": "thick amber"}
 
 
 class Footer:
@@ -107,14 +109,20 @@ def cut_links(scene: Scene) -> Chip:
 
 
 def keys_of(scene: Scene) -> tuple[Key, ...]:
-    """The legend of the board, and the kinds of lines that are in the picture now."""
+    """The legend of the board, and the marks that are in the picture now."""
     keys: list[Key] = [(chip.text, chip._replace(text="")) for chip in scene.board.legend]
-    if isinstance(tree := scene.board.body, Tree):
-        keys += [(tr("owner"), "thin grey")] * any(item.owner for item in tree.items.values())
-        keys += [(tr("watches"), "watch ink")] * any(not watch.fires for watch in tree.watches)
-        keys += [(tr("fires"), "thick amber")] * any(watch.fires for watch in tree.watches)
-    keys += [(tr("on its way"), "broken hollow ink")] * any(arrow.fate == "flying" for arrow in scene.arrows)
-    return tuple(keys)
+    return (*keys, *((mark.word, name) for name, mark in in_sight(scene).items()))
+
+
+def _sample(mark: str, x: float, y: float) -> str:
+    way = Route((x, y), (x + SAMPLE / 2, y), (x + SAMPLE, y))
+    if mark in REACHES:
+        return shaft(way, mark, "ink")
+    if mark in ("writing", "paused"):
+        return write(block(marks()[mark].sign, 13), x + SAMPLE, y, "amber", 1)
+    if mark in LINES:
+        return path(way.way, LINES[mark])
+    return draw_cut(way) if mark == "cut" else corner_sign(x + SAMPLE - 6, y, mark == "gone")
 
 
 @lru_cache(maxsize=256)
@@ -127,7 +135,7 @@ def legend(keys: tuple[Key, ...], top: float, size: Size) -> tuple[str, float]:
             x, y, high = size.margin, y + high + 2, 0
         middle, high = y + line_height(size.least) / 2, max(high, words.height)
         if isinstance(sample, str):
-            parts.append(path(f"M{x} {middle:.0f}h{SAMPLE}", sample))
+            parts.append(_sample(sample, x, middle))
         elif sample.look == "plain":
             parts.append(rectangle(Box(x + 6, middle - 3, x + 12, middle + 3), f"solid {sample.tone}", 3))
         else:

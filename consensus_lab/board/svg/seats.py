@@ -15,7 +15,7 @@ from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.svg.shapes import Box, around, group, rectangle, write
 from consensus_lab.board.svg.style import Size
 from consensus_lab.board.svg.text import Block, block
-from consensus_lab.kernel.picture import Chip
+from consensus_lab.kernel.picture import PENCIL, Chip
 from consensus_lab.language.sentences import tr
 
 LONGEST_WORD = 150
@@ -162,7 +162,10 @@ def column_height(seats: Sequence[Seat]) -> float:
 
 def badge_of(card: Card) -> Chip:
     """A node without a badge shows its role, unless its name says that."""
-    return card.badge if card.badge.text else Chip(tr(card.role) * (card.role.lower() != card.name), "grey")
+    badge = card.badge if card.badge.text else Chip(tr(card.role) * (card.role.lower() != card.name), "grey")
+    return (
+        badge._replace(text=f"{badge.text} {PENCIL}".lstrip()) if card.writing and PENCIL not in badge.text else badge
+    )
 
 
 def _badge_words(chip: Chip, size: int, room: int) -> Block:

@@ -106,11 +106,12 @@ def chip_in(box: Box, chip: Chip, words: Block) -> str:
         shape += path(f"M{box.left + 3:.0f} {box.bottom - 3:.0f}L{box.right - 3:.0f} {box.top + 3:.0f}", "strike red")
     shape += write(words, x, y, "ground" if chip.look == "solid" else chip.tone)
     if chip.look != "plain" and words.lines and (chip.new or chip.look == "gone"):
-        shape += _sign(box.right - 1, box.top + 1, chip.look == "gone")
+        shape += corner_sign(box.right - 1, box.top + 1, chip.look == "gone")
     return f'<g class="new">{shape}</g>' if chip.new else shape
 
 
-def _sign(x: float, y: float, gone: bool) -> str:
+def corner_sign(x: float, y: float, gone: bool) -> str:
+    """A plus for what is new, or a cross for what is gone."""
     stroke = "m-2 -2l4 4m0 -4l-4 4" if gone else "m-3 0h6m-3 -3v6"
     disc = rectangle(around(round(x), round(y), 10, 10), "solid red" if gone else "solid ink", 5)
     return disc + path(f"M{x:.0f} {y:.0f}{stroke}", "ground")

@@ -6,8 +6,10 @@ window is too low, the drawing has more lines than the window.
 
 from __future__ import annotations
 
+from itertools import repeat
 from typing import NamedTuple
 
+from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal.area import Area
 from consensus_lab.board.terminal.canvas import Canvas, Span, Spot
@@ -44,13 +46,14 @@ def draw_picture(slide: Slide, width: int, height: int) -> Drawing:
 
 
 def draw(slide: Slide, width: int, height: int, *, keys: str = "", status: str = "") -> Drawing:
-    """The title with the status at its right, the picture, the sentence, the narration, the strip, and the keys."""
+    """The title and the status, the picture, the sentence, the narration, the next timer, the strip, the keys."""
     canvas, air = Canvas(max(width, NARROWEST)), int(height >= 32)
     margin = 1 + 3 * (width >= 100)
     inner = canvas.width - 2 * margin
     top = _title(canvas, slide.title, status, Area(margin, air, inner, 1)) + air
     reach = min(inner, WIDEST_TEXT)
-    most = max((sum(len(wrapped(text, reach)) for text in pair) for pair in slide.frame.texts), default=0)
+    told = zip(slide.frame.texts or repeat(("", "")), map(timer_in_words, slide.frame.scenes), strict=False)
+    most = max(sum(len(wrapped(text, reach)) for text in (*pair, timer)) for pair, timer in told)
     texts = max(most, WORDS)
     last_lines = wrapped(keys, inner)
     foot = height - air - len(last_lines) - 1 - air - texts - air
@@ -62,6 +65,9 @@ def draw(slide: Slide, width: int, height: int, *, keys: str = "", status: str =
         y += 1
     for line_number, line in enumerate(wrapped(slide.narration, reach), y + air):
         canvas.words(margin, line_number, line)
+    timer = wrapped(timer_in_words(slide.scene), reach)
+    for line_number, line in enumerate(timer, words + texts + air - len(timer)):
+        canvas.put(margin, line_number, line, "amber")
     y = words + texts + 2 * air
     _strip(canvas, slide, Area(margin, y, inner, 1))
     for line_number, line in enumerate(last_lines, y + 1):

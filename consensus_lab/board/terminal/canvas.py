@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
 
+from consensus_lab.board.legend import FLAT
 from consensus_lab.board.slide import Arrow, Card
 from consensus_lab.board.text import letter_width, printable, width_of
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.picture import COLOUR_WORD, Chip
+from consensus_lab.kernel.picture import COLOUR_WORD, PENCIL, Chip
 
 BOXES = {"hollow": "╭─╮││╰─╯", "dashed": "╭╌╮╎╎╰╌╯", "gone": "╭╌╮╎╎╰╌╯", "solid": "▗▄▖▐▌▝▀▘", "plain": " " * 8}
-FLAT = {"hollow": "[]", "dashed": "╎╎", "gone": "╎╎", "solid": "▐▌", "plain": "  "}
+TIP_TONES = {"✗": "red", "⊘": "amber"}
 JOINTS = dict(zip(["u", "d", "ud", "l", "r", "lr", "dr", "dl", "ur", "ul"], "│││───╭╮╰╯", strict=True)) | {
     "udr": "├",
     "udl": "┤",
@@ -71,6 +72,13 @@ class Canvas:
             self.rows.append([BLANK] * self.width)
         return self.rows[y]
 
+    def attempt(self, draw: Callable[..., bool], *what: object) -> bool:
+        """Call ``draw(self, *what)``, and take back all that it has drawn unless it returns True."""
+        before = [row[:] for row in self.rows], self.spots[:], self.overflow
+        if not (fits := draw(self, *what)):
+            self.rows, self.spots, self.overflow = before
+        return fits
+
     def put(self, x: int, y: int, text: str, tone: str = "ink", bold: bool = False, filled: bool = False) -> int:
         """Write a text. Returns the x behind it."""
         row, cells = self.row(y), _cells(text, tone, bold, filled)
@@ -92,10 +100,10 @@ class Canvas:
 
     def is_free(self, x: int, y: int, width: int, over: str = " ") -> bool:
         """Whether these cells exist, and hold only the characters `over`."""
-        inside = x >= 0 and y >= 0 and x + width <= self.width
-        return inside and all(
-            cell.text and cell.text in over and not cell.filled for cell in self.row(y)[x : x + width]
-        )
+        if x < 0 or y < 0 or x + width > self.width:
+            return False
+        cells = self.rows[y][x : x + width] if y < len(self.rows) else [BLANK]
+        return all(cell.text and cell.text in over and not cell.filled for cell in cells)
 
     def chip(self, x: int, y: int, width: int, chip: Chip, height: int) -> None:
         """A chip whose text is in line y. Its height is 1, 3 or 5."""
@@ -121,6 +129,7 @@ class Canvas:
         tone = "grey" if card.status == "down" else "ink"
         self.spots.append(Spot(x, y - height // 2, width, height, card.name))
         if height == 1:
+            self.put(x, y, PENCIL * card.writing, "amber")
             self.put(self.put(x + 1, y, name, tone, bold=True) + 1, y, badge.text, badge.tone)
             return
         frame = (
@@ -129,6 +138,7 @@ class Canvas:
             else Chip("", "ink" if is_active else "grey", "hollow")
         )
         self.chip(x, y, width, frame, height)
+        self.put(x + width - 3, y + height // 2, f"{PENCIL} " * card.writing, "amber")
         if badge.text:
             self.put(x + 1, y - height // 2, f" {name} ", tone, bold=True)
             self.put(x + 2, y, badge.text, badge.tone, bold=badge.tone != "grey")
@@ -148,7 +158,7 @@ class Canvas:
                 if self.is_free(place, end.y, 1, " ─╌"):
                     self.put(place, end.y, "╌" if end.dashed else "─", end.tone)
             if end.tip:
-                self.put(end.x, end.y, end.tip, "red" if end.tip == "✗" else end.tone, bold=True)
+                self.put(end.x, end.y, end.tip, TIP_TONES.get(end.tip, end.tone), bold=True)
 
     def lines(self) -> list[list[Span]]:
         """Each line as few spans."""

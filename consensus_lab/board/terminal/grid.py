@@ -15,7 +15,7 @@ from consensus_lab.kernel.picture import Grid
 from consensus_lab.language.sentences import tr
 
 NARROWEST_GAP = 6
-USUAL_GAP = 13  # enough for the names of most messages
+USUAL_GAP = 14  # enough for most labels in two or three lines
 MOST_PADDING = 8
 
 
@@ -39,7 +39,7 @@ class Plan(NamedTuple):
 
 
 def plan_grid(frame: Frame, width: int, height: int) -> Plan | None:
-    """Whole labels if there is room, else the names of messages. Only then columns go out of sight.
+    """Labels in one line if there is room, else in two. Only then columns go out of sight.
 
     None if not even the widest column fits.
     """
@@ -52,7 +52,7 @@ def plan_grid(frame: Frame, width: int, height: int) -> Plan | None:
     inner_width = max([cards_width(frame, frame.rows, inner.size, roles=False), *labels])
     least = _least_widths(frame, grids)
     free = width - outer_width - inner_width - 1
-    drawn = [[arrow for arrow in scene.arrows if {*arrow[:2]} & {*frame.nodes}] for scene in frame.scenes]
+    drawn = {scene.arrows if frame.nodes else () for scene in frame.scenes}
     whole, names = (max(room_for(some, whole) for some in drawn) + 2 * bool(others) for whole in (True, False))
     narrowest = NARROWEST_GAP if frame.nodes else 0
     gap = max(narrowest, min(whole + 1, max(names, free - sum(least) - len(least))))
@@ -139,7 +139,8 @@ def draw_grid(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
     beside = {row: y for row, y in lines.items() if row in nodes}
     top = max(area.top, min([*beside.values(), *outer.values()], default=0) - 3)
     outer = {node: y for node, y in outer.items() if node in nodes}
-    draw_arrows(canvas, Gap(left + plan.outer_width, heads - 1, top, outer, beside), scene.arrows)
+    tall = frozenset(node for node in nodes if (plan.outer if node in outer else plan.inner).size > 1)
+    draw_arrows(canvas, Gap(left + plan.outer_width, heads - 1, top, outer, beside, tall), scene.arrows)
     _splits(canvas, scene, beside, heads, left + plan.width, plan.inner)
 
 

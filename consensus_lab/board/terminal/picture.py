@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from consensus_lab.board.legend import chips_of, in_sight
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.terminal import grid, tree
-from consensus_lab.board.terminal.area import Area
+from consensus_lab.board.terminal.area import Area, stack
+from consensus_lab.board.terminal.arrows import TIPS
 from consensus_lab.board.terminal.canvas import Canvas, text_of
-from consensus_lab.board.terminal.footnotes import with_footnotes
+from consensus_lab.board.terminal.footnotes import with_fewer_items, with_footnotes
 from consensus_lab.board.terminal.packet import draw_bytes
 from consensus_lab.board.text import width_of, wrapped
-from consensus_lab.kernel.picture import Chip, Grid, Tree
+from consensus_lab.kernel.picture import PENCIL, Bytes, Chip, Grid, Tree
 from consensus_lab.language.sentences import language, tr
 
 FOOTNOTES_FROM = (None, 32, 24, 16, 10, 4)
@@ -59,10 +61,16 @@ def draw_scene(canvas: Canvas, slide: Slide, area: Area) -> None:
 
 def _layout(whole: Frame, width: int, height: int) -> Layout:
     kinds = {type(scene.board.body) for scene in whole.scenes}
+    least = max(len(whole.rows) + 3, len({*whole.nodes} - {*whole.rows}))
     for widest in FOOTNOTES_FROM:
         frame, notes = (whole, [""] * len(whole.scenes)) if widest is None else with_footnotes(whole, widest)
         remarks = [_remarks(scene, note, width) for scene, note in zip(frame.scenes, notes, strict=True)]
-        left = max(height - max(map(len, remarks)) - _has_legend(whole, height), 1)
+        if widest and height - max(map(len, remarks)) < max(least, height // 2):
+            frame = with_footnotes(whole, widest, shorten=True)[0]
+            remarks = [_remarks(scene, "", width) for scene in frame.scenes]
+        left = max(height - max(map(len, remarks)), 1)
+        left -= Bytes not in kinds and _spares_a_line(whole, left)
+        frame = with_fewer_items(frame, max(left, 4))
         of_grid = grid.plan_grid(frame, width, left) if Grid in kinds else None
         of_tree = tree.plan_tree(frame, width, left) if Tree in kinds else None
         if (of_grid or Grid not in kinds) and (of_tree or Tree not in kinds):
@@ -76,15 +84,35 @@ def _remarks(scene: Scene, footnotes: str, width: int) -> list[Chip]:
     return [chip._replace(text=line) for chip in chips for line in wrapped(chip.text, width)]
 
 
-def _has_legend(frame: Frame, height: int) -> bool:
-    return height >= 22 and any(scene.board.legend for scene in frame.scenes)
+def _spares_a_line(frame: Frame, height: int) -> bool:
+    """Whether the legend can have a line of its own without costing the nodes their boxes, or a partition its line."""
+    columns = ((len(frame.rows), height - 2), (len(frame.rows), height - 1))
+    for count, room in (*columns, (max(len(frame.paths), len({*frame.nodes} - {*frame.rows})), height)):
+        now, then = stack(count, room), stack(count, room - 1)
+        is_split = any(scene.sides for scene in frame.scenes)
+        if then.height >= room or then.size == 1 < now.size or (is_split and then.size == then.pitch < now.pitch):
+            return False
+    return True
 
 
 def _legend(canvas: Canvas, scene: Scene, area: Area) -> None:
-    """At the right of the last line, if that is free."""
-    sizes = [width_of(text_of(chip)) + 3 for chip in scene.board.legend]
-    x, y = area.left + area.width - sum(sizes) + 1, area.top + area.height - 1
-    if sizes and x >= area.left and canvas.is_free(x - 2, y, sum(sizes) + 1):
-        for chip, size in zip(scene.board.legend, sizes, strict=True):
-            canvas.chip(x, y, size - 1, chip, 1)
-            x += size
+    """As much as fits at the right of the last line. Cuts, owners and watches have their words beside them."""
+    drawn = {cell.text for row in canvas.rows[area.top :] for cell in row}
+    signs = {**TIPS, "gone": "✗", "new": "+", "writing": PENCIL, "paused": "‖"}
+    is_tree, looks = isinstance(scene.board.body, Tree), {chip.look for chip in chips_of(scene)}
+    general = {
+        Chip(f"{mark.sign} {mark.word}", "grey"): int(name in ("new", "arrived"))
+        for name, mark in in_sight(scene).items()
+        if drawn.intersection(signs.get(name, "")) and not (is_tree and name in TIPS)
+    }
+    own, y = scene.board.legend, area.top + area.height - 1
+    kept = sorted([*general, *own], key=lambda chip: general.get(chip, 2 * (chip.look not in looks)))  # by need
+    while kept:
+        sizes = {chip: width_of(text_of(chip)) + 2 + (chip in own) for chip in (*general, *own) if chip in kept}
+        x = area.left + area.width - sum(sizes.values()) + (not {*own}.isdisjoint(kept))
+        if x >= area.left and canvas.is_free(max(x - 2, 0), y, area.left + area.width - max(x - 2, 0)):
+            for chip, size in sizes.items():
+                canvas.chip(x, y, size - (chip in own), chip, 1)
+                x += size
+            return
+        kept.pop()

@@ -5,8 +5,9 @@ from __future__ import annotations
 from itertools import count
 from typing import NamedTuple
 
-from consensus_lab.board.slide import Frame, Scene
+from consensus_lab.board.slide import Arrow, Frame, Scene
 from consensus_lab.board.terminal.area import Area, Stack, cards_width, draw_card, stack, with_role
+from consensus_lab.board.terminal.arrows import TIPS
 from consensus_lab.board.terminal.canvas import Canvas, End, Spot, text_of
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
@@ -51,8 +52,12 @@ def plan_tree(frame: Frame, width: int, height: int) -> Plan | None:
     free, words = width - items_width - card_width, width_of(tr("watches")) + 5
     if free < 4 + min(buses, 2):
         return None
-    lane = min(free, words + 2 * min(buses, 4) + 2)
+    lane = min(free, words + 2 * buses + 2)
     longest = max((width_of(_message(scene, node)[0]) + 1 for scene in frame.scenes for node in frame.nodes), default=0)
+    direct = max((width_of(arrow.label) + 4 for scene in frame.scenes if (arrow := _direct(scene))), default=0)
+    tight = max(words + 2, 4 + 2 * buses)
+    longest = max(longest, direct) if tight + longest <= free else direct
+    lane = max(min(lane, free - longest), min(lane, 4 + 2 * buses))
     message_width = longest if lane + longest <= free else 0
     return Plan(
         rows, items, nodes, items_width, lane + min(free - lane - message_width, width // 8), card_width, message_width
@@ -83,6 +88,12 @@ def _beside(item: Item, has_line: bool) -> str:
     """The words beside an item. Its owner is named there, unless a line leads to it."""
     owner = tr("owner {node}", node=item.owner) if item.owner and not has_line else ""
     return "".join(f" {part}" for part in (item.detail, owner) if part)
+
+
+def _direct(scene: Scene) -> Arrow | None:
+    """The message of a round that has only one, if it goes from one drawn node to another."""
+    nodes = {card.name for card in scene.cards if card.status != "down"}
+    return scene.arrows[0] if len(scene.arrows) == 1 and {*scene.arrows[0][:2]} <= nodes else None
 
 
 def _message(scene: Scene, node: Address) -> tuple[str, str]:
@@ -129,18 +140,30 @@ def draw_tree(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
     for card in scene.cards:
         y = nodes[card.name]
         draw_card(canvas, scene, with_role(card) if size > 1 else card, cards, y, plan.card_width, size)
-        text, tone = _message(scene, card.name)
-        if plan.message_width and text:
-            canvas.put(cards + plan.card_width + 1, y, text, tone, bold=True)
-            arrow = next(arrow for arrow in scene.arrows if card.name in arrow[:2])
-            canvas.spots.append(Spot(cards + plan.card_width + 1, y, width_of(text), 1, arrow))
+    _messages(canvas, scene, nodes, cards + plan.card_width, plan.message_width)
+
+
+def _messages(canvas: Canvas, scene: Scene, nodes: dict[Address, int], x: int, width: int) -> None:
+    """At the right of the nodes: an arrow between two of them, or else what each sends or gets."""
+    if width and (arrow := _direct(scene)):
+        start, end, is_dashed = nodes[arrow.sender], nodes[arrow.to], arrow.fate in ("lost", "flying")
+        canvas.bus(x + 2, [End(x, start, dashed=is_dashed), End(x, end, TIPS[arrow.fate][1], dashed=is_dashed)], "ink")
+        canvas.words(x + 4, start, arrow.label, bold=True)
+        canvas.spots.append(Spot(x, start, width, 1, arrow))
+        return
+    told = {card.name: _message(scene, card.name) for card in scene.cards}
+    for node, (text, tone) in told.items() if all(width_of(text) < width for text, _ in told.values()) else ():
+        if text:
+            canvas.put(x + 1, nodes[node], text, tone, bold=True)
+            arrow = next(arrow for arrow in scene.arrows if node in arrow[:2])
+            canvas.spots.append(Spot(x + 1, nodes[node], width_of(text), 1, arrow))
 
 
 def _watches(canvas: Canvas, tree: Tree, items: dict[Path, tuple[int, int]], nodes: dict[str, int], right: int) -> None:
     """One bus for each watched item. Lower items have theirs further left, so a queue of watchers has no crossing."""
     groups = sorted({(watch.path, watch.fires) for watch in tree.watches if watch.node in nodes})
     widest = max((items[path][0] for path, _ in groups), default=0)
-    places = max(1, min(4, (right - 3 - widest) // 2))
+    places = max(1, (right - 3 - widest) // 2)
     for place, (path, fires) in enumerate(groups):
         (x, y), tone = items[path], "amber" if fires else "blue"
         watchers = [watch.node for watch in tree.watches if (watch.path, watch.fires) == (path, fires)]

@@ -13,10 +13,11 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, remembered, tone_number
 from consensus_lab.kernel.quorum import Hierarchical, Quorum, Weighted
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.election.elector import FINALIZE_WAIT
 from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote
-from consensus_lab.protocols.election.sentences import phase, say
+from consensus_lab.protocols.election.sentences import WORDING, phase, say
 
-__all__ = ["board", "phase", "role", "say"]
+__all__ = ["WORDING", "board", "phase", "role", "say"]
 
 GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID, VOTE, COUNT, ROUND = range(9)
 
@@ -46,7 +47,7 @@ def board(view: View) -> Board:
 
 
 def role(peer: Any) -> Chip:
-    """The state of a server, in a word."""
+    """The state of a server, in a word. One that has counted a quorum shows how long it waits for a better vote."""
     if peer.state is State.LEADING:
         return Chip(tr("★ leader"))
     if peer.state is not State.LOOKING and not getattr(peer, "established", True):
@@ -55,7 +56,7 @@ def role(peer: Any) -> Chip:
         return Chip(tr("follower"))
     if peer.state is State.OBSERVING:
         return Chip(tr("observer"))
-    return Chip(tr("looking"), "amber")
+    return Chip(f"◷ {FINALIZE_WAIT * 1000:.0f} ms" if peer.finalizing else tr("looking"), "amber")
 
 
 def _offer(me: Address, peer: Any, own: Vote) -> Iterator[tuple[int, Chip]]:
@@ -127,9 +128,18 @@ def _note(view: View) -> Chip:
                 )
                 return Chip(text, "amber")
     leaders = {me: peer for me, peer in peers.items() if peer.state is State.LEADING and hasattr(peer, "established")}
-    for me, peer in leaders.items():
-        if not peer.established:
-            return Chip(tr("{me} is elected, but no quorum follows it yet.", me=me), "amber")
-    for me, peer in leaders.items():
-        return Chip(tr("{me} leads a quorum: {who}.", me=me, who=Names(sorted(peer.learners))), "green")
-    return Chip()
+    notes = sorted((_of_leader(view, me, peers) for me in leaders), key=lambda note: note.tone == "green")
+    return notes[0] if notes else Chip()
+
+
+def _of_leader(view: View, me: Address, peers: dict[Address, Any]) -> Chip:
+    """A leader is the last to learn that a follower has crashed, left or is cut off, so its own list is not enough."""
+    leader = peers[me]
+    if not leader.established:
+        return Chip(tr("{me} is elected, but no quorum follows it yet.", me=me), "amber")
+    who = {each for each in leader.learners & leader.quorum.members if each in peers and peers[each].leader == me}
+    if network := getattr(view, "network", None):
+        who = {each for each in who if not (network.is_cut((me, each)) or network.is_cut((each, me)))}
+    if not leader.quorum.reached(who):
+        return Chip(tr("{me} has lost its quorum, and does not know that yet.", me=me), "amber")
+    return Chip(tr("{me} leads a quorum: {who}.", me=me, who=Names(sorted(who))), "green")

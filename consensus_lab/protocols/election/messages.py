@@ -10,6 +10,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.language.sentences import tr
 
 
 class State(Enum):
@@ -86,6 +87,14 @@ class Notification:
     state: State
     vote: Vote
     election_epoch: int  # the round: the sender's logical clock
+
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        epoch, zxid, node = self.vote.peer_epoch, "{}.{}".format(*self.vote.zxid), self.vote.candidate
+        if self.state is not State.LOOKING:
+            return tr("{node} leads", node=node)
+        vote = tr("who leads?") if self.vote == NOBODY else tr("vote {node}", node=node)
+        return f"{vote} ({tr('epoch {number}', number=epoch)}, {zxid})" if epoch > 0 else vote
 
 
 @message

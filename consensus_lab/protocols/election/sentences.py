@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import Disconnected
-from consensus_lab.kernel.picture import QUIET, Event, Names
+from consensus_lab.kernel import Address, Disconnected, View
+from consensus_lab.kernel.facts import DETAIL, RESULT, Fact, Wording, fact, told
+from consensus_lab.kernel.picture import QUIET, Delivery, Event
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election import messages as m
 from consensus_lab.protocols.election.messages import State
@@ -21,92 +22,98 @@ def phase(message: Any) -> str | None:
 
 
 def say(event: Event) -> str | None:
-    """One sentence for a round: its most important result, or else what has arrived."""
-    return stepping_down(event) or settling(event) or _voting(event) or _hearing(event) or _connecting(event)
+    """The results of a round, or else what has arrived."""
+    found = [*results(event.before, event.after, event.deliveries)]
+    return told(found or (each for delivery in event.deliveries for each in arrival(delivery, event))) or None
 
 
-def those(event: Event, test: Callable[[Any, Any], object]) -> Names:
-    """The servers whose states before and after the round pass a test."""
-    before, after = event.before.processes, event.after.processes
-    return Names(me for me in after if me in before and test(before[me], after[me]))
+def compared(before: View, after: View) -> Iterator[tuple[Address, Any, Any]]:
+    """Each server that is up before and after a round, with its two states."""
+    old, new = before.processes, after.processes
+    return ((me, old[me], new[me]) for me in new if me in old)
 
 
-def values(event: Event, who: Names, name: str) -> Names:
-    """The different values that a field has at these servers after the round."""
-    return Names(sorted({str(getattr(event.after.processes[me], name)) for me in who}))
+def results(before: View, after: View, deliveries: Sequence[Delivery] = ()) -> Iterator[Fact]:
+    """Who has left a role, whose vote has changed, and who has found a leader. The `deliveries` tell why."""
+    servers = sorted(compared(before, after), key=lambda server: server[2].state is not State.LEADING)
+    for me, old, new in servers:
+        if old.state is not State.LOOKING and new.leader != old.leader:
+            yield _leaving(me, old, [each for each in deliveries if each.to == me])
+        elif any(each.to == me and type(each.message).__name__ in ("Tick", "ReadTimeout") for each in deliveries):
+            had, has = (getattr(each, "handlers" if hasattr(each, "handlers") else "learners") for each in (old, new))
+            for silent in sorted({*had} - {*has}):
+                yield fact("{who} hears nothing from {senders} for too long, and hangs up.", who=me, senders=silent)
+    for me, old, new in servers:
+        if new.state is State.LOOKING:
+            yield from _voting(me, old, new) if old.state is State.LOOKING else ()
+        elif new.leader != old.leader:
+            yield _settling(me, new, any(each.to == me and each.message == m.FinalizeWait() for each in deliveries))
+        elif getattr(new, "established", False) > getattr(old, "established", False) and new.leader != me:
+            yield fact("{senders} {senders:welcomes|welcome} {who}.", senders=new.leader, who=me)
 
 
-def stepping_down(event: Event) -> str | None:
-    """Who has left a role in this round."""
-    who = those(event, lambda old, new: old.state is not State.LOOKING and new.state is State.LOOKING)
-    if not who:
-        return None
-    if leaders := those(event, lambda old, new: old.state is State.LEADING and new.state is State.LOOKING):
-        return tr("{leaders} {leaders:steps|step} down. {who} {who:looks|look} for a leader.", leaders=leaders, who=who)
-    return tr("{who} {who:gives up its|give up their} leader, and {who:looks|look} for one again.", who=who)
+def _leaving(me: Address, old: Any, deliveries: Sequence[Delivery]) -> Fact:
+    """The causes go by their names, because ZAB has classes of its own for them."""
+    is_leader, values = old.leader == me, {"who": me, "leader": old.leader}
+    causes = {type(each.message).__name__ for each in deliveries if is_leader or each.sender in (me, old.leader)}
+    if is_leader and causes & {"InitLimit", "Tick", "ReadTimeout", "Closed", "Disconnected"}:
+        return fact("{who} {who:has|have} no quorum of followers, and {who:steps|step} down.", RESULT, who=me)
+    if is_leader:
+        return fact("{who} {who:steps|step} down, and {who:looks|look} for a leader.", RESULT, who=me)
+    if causes & {"Closed", "Disconnected"}:
+        return fact(
+            "{who} {who:has|have} lost the connection to {leader}, and {who:looks|look} for a leader.", **values
+        )
+    if causes & {"ReadTimeout", "ConnectTimeout", "LeaderLost"}:
+        return fact(
+            "{who} {who:hears|hear} nothing from {leader} for too long, and {who:looks|look} for a leader.", **values
+        )
+    return fact("{who} {who:gives|give} up on {leader}, and {who:looks|look} for a leader.", **values)
 
 
-def settling(event: Event) -> str | None:
-    """For whom the election has ended in this round."""
-    who = those(event, lambda old, new: old.state is State.LOOKING and new.state is not State.LOOKING)
-    if not who:
-        return None
-    leader = values(event, who, "leader")
-    if any(isinstance(each.message, m.FinalizeWait) for each in event.deliveries):
-        return tr("No better vote has come, so {who} {who:settles|settle} on {leader}.", who=who, leader=leader)
-    return tr(
-        "{who} {who:learns|learn} that a quorum has elected {leader}, and {who:joins|join}.", who=who, leader=leader
-    )
+def _settling(me: Address, new: Any, has_waited: bool) -> Fact:
+    if new.leader == me:
+        return fact("{who} {who:is|are} elected.", RESULT, who=me)
+    values = {"who": me, "leader": new.leader}
+    if has_waited:
+        return fact("No better vote has come, so {who} {who:settles|settle} on {leader}.", **values)
+    return fact("{who} {who:learns|learn} that a quorum has elected {leader}, and {who:joins|join}.", **values)
 
 
-def _voting(event: Event) -> str | None:
-    if who := those(event, lambda old, new: new.logical_clock > old.logical_clock):
-        return tr("{who} {who:moves|move} on to round {round}.", who=who, round=values(event, who, "logical_clock"))
-    if who := those(event, lambda old, new: new.proposal != old.proposal):
-        candidate = values(event, who, "candidate")
-        return tr("{who} {who:changes its vote|change their votes} to {candidate}.", who=who, candidate=candidate)
-    if who := those(event, lambda old, new: new.finalizing and not old.finalizing):
-        candidate = values(event, who, "candidate")
-        if who == candidate and len(who) == 1:
-            return tr("{who} counts a quorum for itself.", who=who)
-        return tr("{who} {who:counts|count} a quorum for {candidate}.", who=who, candidate=candidate)
-    return None
+def _voting(me: Address, old: Any, new: Any) -> Iterator[Fact]:
+    values = {"who": me, "candidate": new.candidate}
+    if new.logical_clock > old.logical_clock:
+        yield fact("{who} {who:moves|move} on to election round {round}.", who=me, round=new.logical_clock)
+    if new.candidate != old.candidate and new.proposal != m.NOBODY:
+        yield fact("{who} {who:changes its vote|change their votes} to {candidate}.", **values)
+    elif new.finalizing and not old.finalizing:
+        yield fact("{who} {who:counts|count} a quorum of votes for {candidate}.", DETAIL, **values)
 
 
-def _hearing(event: Event) -> str | None:
-    who = event.receivers
-    heard = [each.message for each in event.deliveries if isinstance(each.message, m.Notification)]
-    match event.message:
-        case m.Notification(_, vote, _) if all(each.state is not State.LOOKING and each.vote == vote for each in heard):
-            return event.tr("{senders} {senders:tells|tell} {who} that {leader} leads.", leader=vote.candidate)
-        case m.Notification() if not those(
-            event, lambda _, new: new.state is State.LOOKING and m.address_of(new.sid) in who
-        ):
-            return event.tr(
-                "{senders:The vote|The votes} of {senders} {senders:reaches|reach} {who}, whose election is over."
+def arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
+    """A message or a timer, for a round without results."""
+    ends = {"senders": delivery.sender, "who": delivery.to}
+    state = getattr(event.before.processes.get(delivery.to), "state", None)
+    match delivery.message:
+        case m.Notification(State.LOOKING) if state is State.LOOKING:
+            yield fact("{who} {who:hears|hear} from {senders}, and {who:keeps its vote|keep their votes}.", **ends)
+        case m.Notification(State.LOOKING):
+            yield fact(
+                "{senders:The vote|The votes} of {senders} {senders:reaches|reach} {who}, whose election is over.",
+                **ends,
             )
-        case m.Notification():
-            return event.tr("{who} {who:hears|hear} from {senders}, and no vote changes.")
+        case m.Notification(_, vote):
+            yield fact("{senders} {senders:tells|tell} {who} that {leader} leads.", leader=vote.candidate, **ends)
         case m.NotificationTimeout():
-            return event.tr("{who} {who:has|have} heard nothing new, and {who:asks|ask} the voters again.")
-    return None
-
-
-def _connecting(event: Event) -> str | None:
-    if welcomed := those(
-        event,
-        lambda old, new: (
-            getattr(new, "established", False) > getattr(old, "established", False) and new.state is not State.LEADING
-        ),
-    ):
-        return tr("{leader} {leader:welcomes|welcome} {who}.", leader=values(event, welcomed, "leader"), who=welcomed)
-    match event.message:
+            yield fact("{who} {who:has|have} heard nothing new, and {who:asks|ask} the voters again.", **ends)
         case m.Follow():
-            return event.tr("{senders} {senders:asks|ask} to follow {who}.")
+            yield fact("{senders} {senders:asks|ask} to follow {who}.", **ends)
         case m.Welcome():
-            return event.tr("{who} {who:ignores|ignore} a Welcome that comes too late.")
+            yield fact("{who} {who:ignores|ignore} a Welcome that comes too late.", **ends)
         case m.ConnectTimeout():
-            return event.tr("{who} {who:has|have} no answer from the leader, and {who:tries|try} again.")
+            yield fact("{who} {who:has|have} no answer from the leader, and {who:tries|try} again.", **ends)
         case m.Closed() | Disconnected():
-            return event.tr("{who} {who:notices|notice} that a connection is gone.")
-    return None
+            yield fact("{who} {who:notices|notice} that the connection to {senders} is gone.", **ends)
+
+
+WORDING = Wording(of_results=results)

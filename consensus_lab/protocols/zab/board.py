@@ -13,16 +13,27 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid, Look, Names, remembered, tone_number
+from consensus_lab.kernel.picture import (
+    Board,
+    Brace,
+    Chip,
+    Column,
+    Grid,
+    Look,
+    Names,
+    not_on_disk,
+    remembered,
+    tone_number,
+)
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.board import board as votes
 from consensus_lab.protocols.election.board import role
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import Counter, KeyValueMap
 from consensus_lab.protocols.zab.messages import SyncMode, ZabState, Zxid
-from consensus_lab.protocols.zab.sentences import phase, say
+from consensus_lab.protocols.zab.sentences import WORDING, is_writing, phase, say
 
-__all__ = ["BOARDS", "board", "phase", "say"]
+__all__ = ["BOARDS", "WORDING", "board", "phase", "say"]
 
 Peers = Mapping[Address, Any]
 MOST = 24
@@ -32,12 +43,12 @@ ACCEPTED, EPOCH, STATE, ANSWER = (-1, 0), (-1, 1), (inf, 0), (inf, 1)
 
 
 def board(view: View) -> Board:
-    """Dashed is only in memory, hollow is on disk, and solid is what that server knows to be committed."""
+    """Dashed is only in memory, hollow is on disk, and solid is on disk and known there to be committed."""
     peers = remembered(view)
     cells: dict[Any, Chip] = {(me, zxid): chip for me in peers for zxid, chip in _row(view, me, peers)}
     zxids = sorted({zxid for _, zxid in cells})[-MOST:]
     cells = {place: chip for place, chip in cells.items() if place[1] >= zxids[0]}
-    cells |= {(me, EPOCH): Chip(str(peer.current_epoch), tone_number(peer.current_epoch)) for me, peer in peers.items()}
+    cells |= {(me, EPOCH): _epoch(view, me, peer.current_epoch, bare=True) for me, peer in peers.items()}
     columns = {EPOCH: Column(Chip(tr("epoch"))), **dict.fromkeys(zxids, Column())}
     leader = max((peer for peer in peers.values() if peer.leads), key=lambda peer: peer.epoch, default=None)
     grid = Grid(tuple(peers), columns, cells, leader and _window(view, leader, zxids))
@@ -46,14 +57,15 @@ def board(view: View) -> Board:
         Chip(tr("logged"), look="hollow"),
         Chip(tr("committed"), look="solid"),
     )
-    return Board({me: _badge(peer) for me, peer in peers.items()}, grid, _note(leader) if leader else Chip(), legend)
+    badges = {me: _badge(peer, peers) for me, peer in peers.items()}
+    return Board(badges, grid, _note(leader) if leader else Chip(), legend)
 
 
 def epochs(view: View) -> Board:
     """The logs, with both epochs of each server."""
     peers = remembered(view)
-    cells = {(me, ACCEPTED): _epoch(peer.accepted_epoch) for me, peer in peers.items()}
-    cells |= {(me, EPOCH): _epoch(peer.current_epoch) for me, peer in peers.items()}
+    cells = {(me, ACCEPTED): _epoch(view, me, peer.accepted_epoch, m.AcceptedEpoch) for me, peer in peers.items()}
+    cells |= {(me, EPOCH): _epoch(view, me, peer.current_epoch) for me, peer in peers.items()}
     return _with(board(view), {ACCEPTED: tr("accepted"), EPOCH: tr("current")}, cells)
 
 
@@ -76,8 +88,8 @@ def long(view: View) -> Board:
     assert isinstance(grid, Grid)
     for me, peer in remembered(view).items():
         if peer.sync_mode is SyncMode.NONE:
-            epoch = _epoch(peer.current_epoch)
-            badges[me] = epoch._replace(text=f"★ {epoch.text}") if peer.leads else epoch
+            epoch = _epoch(view, me, peer.current_epoch)
+            badges[me] = epoch._replace(text=f"{badges[me].text[0]} {epoch.text}") if peer.leads else epoch
     columns = {key: column for key, column in grid.columns.items() if key != EPOCH}
     cells = {place: chip for place, chip in grid.cells.items() if place[1] != EPOCH}
     return plain._replace(badges=badges, body=grid._replace(columns=columns, cells=cells))
@@ -96,12 +108,12 @@ def _with(plain: Board, heads: Mapping[Any, str], cells: Mapping[Any, Chip]) -> 
 
 def _row(view: View, me: Address, peers: Peers) -> Iterator[tuple[Zxid, Chip]]:
     """What comes later is drawn over what comes earlier: a snapshot that has only arrived hides nothing."""
-    peer, on_disk = peers[me], _last_on_disk(view, me)
+    peer, on_disk = peers[me], m.ZERO if is_writing(view, me, m.Snapshot) else _last_on_disk(view, me)
 
     def look(zxid: Zxid) -> Look:
         # No leader proposes before its history is committed, so a later epoch in the log proves the earlier ones.
         is_committed = zxid <= peer.last_committed or zxid.epoch < peer.history.last_logged.epoch
-        return "solid" if is_committed else "hollow" if zxid <= on_disk else "dashed"
+        return "dashed" if zxid > on_disk else "solid" if is_committed else "hollow"
 
     for snapshot in filter(None, (peer.received, peer.history.base)):
         if inside := _inside(snapshot.zxid, peers):
@@ -140,12 +152,15 @@ def _inside_base(peer: Any, first: Zxid, peers: Peers) -> Sequence[Zxid]:
     return _inside(peer.history.base.zxid, peers) if m.ZERO < peer.history.base.zxid < first else ()
 
 
-def _epoch(number: int) -> Chip:
-    return Chip(tr("epoch {number}", number=number), tone_number(number))
+def _epoch(view: View, me: Address, number: int, record: type = m.CurrentEpoch, bare: bool = False) -> Chip:
+    chip = Chip(str(number) if bare else tr("epoch {number}", number=number), tone_number(number))
+    return not_on_disk(chip) if is_writing(view, me, record) else chip
 
 
-def _badge(peer: Any) -> Chip:
+def _badge(peer: Any, peers: Peers) -> Chip:
     """While a learner is brought up to date, the way matters more than its role."""
+    if peer.leads and peer.epoch_chosen and any(other.current_epoch > peer.epoch for other in peers.values()):
+        return Chip(tr("☆ old leader"), "red")
     return role(peer) if peer.sync_mode is SyncMode.NONE else Chip(peer.sync_mode.name, "amber", "solid")
 
 
@@ -163,7 +178,7 @@ def _note(leader: Any) -> Chip:
     """What the leader waits for; or else who votes, if that can change."""
     for zxid, voters in islice(leader.outstanding.items(), 1):
         if not voters:
-            return Chip(tr("The leader has no ACK for {zxid}.", zxid=brief(zxid)), "amber")
+            return Chip(tr("{node} has no ACK for {zxid}.", node=m.address_of(leader.sid), zxid=brief(zxid)), "amber")
         who = Names(sorted(voters))
         return Chip(tr("ACKs for {zxid}: {who}. That is not enough.", zxid=brief(zxid), who=who), "amber")
     if hasattr(leader, "configuration"):

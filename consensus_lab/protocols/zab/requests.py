@@ -9,6 +9,8 @@ from __future__ import annotations
 from typing import Any
 
 from consensus_lab.kernel import message
+from consensus_lab.kernel.display import message_text
+from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import Zxid
 
 
@@ -21,6 +23,10 @@ class WriteRequest:
     session: int
     cxid: int
     operation: Any
+
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        return message_text(self.operation)
 
 
 @message
@@ -44,6 +50,8 @@ class SyncRequest:
     Apache ZooKeeper 3.9, SyncRequest.
     """
 
+    key_fields = ()
+
     session: int
     cxid: int
 
@@ -54,6 +62,10 @@ class ConnectRequest:
 
     session: int
     timeout: int = 4000  # milliseconds
+
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        return tr("session {session}", session=self.session)
 
 
 @message
@@ -67,6 +79,12 @@ class Response:
     zxid: Zxid
     result: Any
 
+    def on_arrow(self) -> str:
+        """Its label on the board."""
+        if self.cxid == 0:  # the answer to a ConnectRequest
+            return tr("session open") if self.result else tr("session closed")
+        return message_text(self) if isinstance(self.result, int | str) else "Response"
+
 
 @message
 class ConnectionLoss:
@@ -74,6 +92,8 @@ class ConnectionLoss:
 
     Apache ZooKeeper 3.9, KeeperException.ConnectionLossException.
     """
+
+    key_fields = ()
 
     session: int
     cxid: int

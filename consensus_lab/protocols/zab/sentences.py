@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import Disconnected
+from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import QUIET, Event, Names
+from consensus_lab.kernel.facts import DETAIL, RESULT, Fact, Wording, fact, told
+from consensus_lab.kernel.picture import QUIET, Delivery, Event, Names, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election import sentences as election
-from consensus_lab.protocols.election.sentences import those, values
+from consensus_lab.protocols.election.messages import Closed, ConnectTimeout
 from consensus_lab.protocols.zab import messages as m
 
 WAYS = (m.DIFF, m.TRUNC, m.SNAP)
@@ -31,155 +33,153 @@ def phase(message: Any) -> str | None:
 
 
 def say(event: Event) -> str | None:
-    """One sentence for a round: its most important result, or else what has arrived."""
-    for part in (election.stepping_down, _elected, _discovery, _synchronization, _broadcast, _requests, _others):
-        if sentence := part(event):
-            return sentence
-    return election.say(event)
+    """What has arrived, and its results. The messages of an election or a discovery are told only without these."""
+    synchronized = {each.to for each in event.deliveries if isinstance(each.message, WAYS)}
+    main = [each for each in event.deliveries if each.to not in synchronized or isinstance(each.message, WAYS)]
+    facts = [each for delivery in main for each in _arrival(delivery, event)]
+    facts += results(event.before, event.after, event.deliveries)
+    return told(facts or (each for delivery in main for each in _preparation(delivery, event))) or None
 
 
-def _arrived(event: Event, *kinds: type) -> Names:
-    return Names(sorted({each.to for each in event.deliveries if isinstance(each.message, kinds) and not each.refusal}))
+def is_writing(view: View, me: Address, kind: type) -> bool:
+    """Whether a record of this kind is on its way to a server's disk."""
+    return any(isinstance(record, kind) for record in unwritten(view, me))
 
 
-def _zxids(event: Event) -> Names:
-    """Those of the messages of the round's first kind."""
-    return _listed({getattr(each, "txn", each).zxid for each in event.messages})
+def results(before: View, after: View, deliveries: Sequence[Delivery] = ()) -> Iterator[Fact]:
+    """A server has accepted or entered an epoch only when that is on its disk."""
+
+    def has_saved(me: Address, kind: type, has_grown: bool) -> bool:
+        return (has_grown or is_writing(before, me, kind)) and not is_writing(after, me, kind)
+
+    yield from election.results(before, after, deliveries)
+    servers = [*election.compared(before, after)]
+    for me, old, new in servers:
+        yield from _of_leader(me, old, new) if new.leads else ()
+    for me, old, new in (server for server in servers if not server[2].leads):
+        if has_saved(me, m.CurrentEpoch, new.current_epoch > old.current_epoch):
+            yield fact("{who} {who:enters|enter} epoch {epoch}.", who=me, epoch=new.current_epoch)
+        elif has_saved(me, m.AcceptedEpoch, new.accepted_epoch > old.accepted_epoch):
+            yield fact("{who} {who:accepts|accept} epoch {epoch}.", who=me, epoch=new.accepted_epoch)
 
 
-def _listed(some: set[m.Zxid]) -> Names:
+def _of_leader(me: Address, old: Any, new: Any) -> Iterator[Fact]:
+    if new.epoch_chosen and not old.epoch_chosen:
+        yield fact("{who} knows the accepted epochs of a quorum, and proposes epoch {epoch}.", who=me, epoch=new.epoch)
+    if zxids := _listed([zxid for zxid in new.outstanding if zxid > old.last_proposed]):
+        yield fact(
+            "{who} numbers the write {zxids}." if len(zxids) == 1 else "{who} numbers the writes {zxids}.",
+            who=me,
+            zxids=zxids,
+        )
+    newly = new.history.after(max(old.last_committed, m.Zxid(new.epoch, 0))) if new.epoch_chosen else ()
+    if zxids := _listed([txn.zxid for txn in newly if txn.zxid <= new.last_committed]):
+        yield fact("{who} has a quorum of ACKs, and commits {zxids}.", RESULT, who=me, zxids=zxids)
+
+
+def _listed(zxids: Sequence[m.Zxid]) -> Names:
     """Of many, the first and the last."""
-    zxids = [brief(zxid) for zxid in sorted(some)]
-    return Names(zxids if len(zxids) <= 3 else [f"{zxids[0]} … {zxids[-1]}"])
+    texts = [*map(brief, zxids)]
+    return Names(texts if len(texts) <= 3 else [texts[0], "…", texts[-1]])
 
 
-def _elected(event: Event) -> str | None:
-    who = those(event, lambda old, new: new.leads and not old.leads)
-    return tr("{who} {who:is|are} elected.", who=who) if who else None
-
-
-def _discovery(event: Event) -> str | None:
-    if accepting := those(event, lambda old, new: new.accepted_epoch > old.accepted_epoch and not new.leads):
-        epoch = values(event, accepting, "accepted_epoch")
-        return tr(
-            "{who} {who:accepts|accept} epoch {epoch}, and {who:reports its|report their} last {who:zxid|zxids}.",
-            who=accepting,
-            epoch=epoch,
-        )
-    if choosing := those(event, lambda old, new: new.epoch_chosen and not old.epoch_chosen):
-        epoch = values(event, choosing, "epoch")
-        return tr("{who} knows the accepted epochs of a quorum, and proposes epoch {epoch}.", who=choosing, epoch=epoch)
-    match event.message:
-        case m.FOLLOWERINFO() | m.OBSERVERINFO():
-            return event.tr("{senders} {senders:registers|register} with {who}.")
-        case m.LEADERINFO(zxid):
-            return event.tr("{senders} tells {who} its epoch, {epoch}.", epoch=zxid.epoch)
-        case m.ACKEPOCH():
-            return event.tr("{senders} {senders:tells|tell} {who} where {senders:its log ends|their logs end}.")
-    return None
-
-
-def _synchronization(event: Event) -> str | None:
-    ways = [tr("{way} to {who}", way=way.__name__, who=who) for way in WAYS if (who := _arrived(event, way))]
-    entering = those(event, lambda old, new: new.current_epoch > old.current_epoch and not new.leads)
-    epoch = values(event, entering, "current_epoch")
-    if ways:
-        sent = tr("{leader} sends {ways}", leader=event.senders, ways=tr(", ").join(ways))
-        if len(ways) == 1 and entering == _arrived(event, *WAYS):
-            return tr("{sent}. {who} {who:enters|enter} epoch {epoch}.", sent=sent, who=entering, epoch=epoch)
-        return tr("{happened}.", happened=sent)
-    if entering:
-        return tr(
-            "{who} {who:takes|take} over the leader's history, and {who:enters|enter} epoch {epoch}.",
-            who=entering,
-            epoch=epoch,
-        )
-    if who := _arrived(event, m.UPTODATE):
-        return tr("A quorum has the history, so {who} may commit it and serve clients.", who=who)
-    if who := _arrived(event, m.NEWLEADER):
-        return tr("{who} {who:has|have} the leader's history, and {who:says|say} so.", who=who)
-    return None
-
-
-def _broadcast(event: Event) -> str | None:
-    who = event.receivers
-    if all(each.refusal for each in event.deliveries):
-        return None
-    is_queued = len(those(event, lambda _, new: m.address_of(new.sid) in who and new.not_logged)) == len(who)
-    match event.message:
-        case m.COMMIT() if is_queued:
-            return event.tr("The commit of {zxids} reaches {who}, and has to wait in memory, too.", zxids=_zxids(event))
-        case m.PROPOSAL() | m.INFORM() if is_queued:
-            return event.tr(
-                "{who} {who:is|are} not up to date yet, and {who:keeps|keep} {zxids} in memory.", zxids=_zxids(event)
-            )
-        case m.PROPOSAL():
-            return event.tr("{senders} proposes {zxids} to {who}.", zxids=_zxids(event))
-        case m.ACK():
-            return _acknowledged(event)
-        case m.COMMIT():
-            return event.tr("{senders} tells {who} that {zxids} {zxids:is|are} committed.", zxids=_zxids(event))
-        case m.INFORM():
-            return event.tr("{senders} informs {who} of the committed {zxids}.", zxids=_zxids(event))
-        case m.COMMITANDACTIVATE() | m.INFORMANDACTIVATE():
-            return event.tr("{senders} tells {who} that the new configuration is active.")
-    return None
-
-
-def _acknowledged(event: Event) -> str:
-    senders = event.senders
-    leader = those(event, lambda old, new: new.leads and new.last_committed > old.last_committed)
-    if not leader:
-        return event.tr("{senders} {senders:acknowledges|acknowledge} {zxids}.", zxids=_zxids(event))
-    zxid = brief(max(each.last_committed for each in _peers(event, leader)))
-    if senders == leader:
-        return tr("With its own ACK, {who} has a quorum, and commits {zxid}.", who=leader, zxid=zxid)
-    return event.tr(
-        "{senders} {senders:acknowledges|acknowledge}, so {who} has a quorum, and commits {zxid}.",
-        who=leader,
-        zxid=zxid,
-    )
-
-
-def _peers(event: Event, who: Names) -> list[Any]:
-    return [event.after.processes[me] for me in who]
-
-
-def _requests(event: Event) -> str | None:
-    match event.message:
-        case m.WriteRequest():
-            asked = event.tr("A client asks {who} to write")
-        case m.REQUEST(type=m.SYNC_TYPE):
-            return event.tr("{senders} {senders:passes|pass} the sync on to {who}.")
-        case m.REQUEST():
-            asked = event.tr("{senders} {senders:passes|pass} the write on to {who}")
-        case m.ReadRequest():
-            return event.tr("A client asks {who} to read.")
-        case m.SyncRequest():
-            return event.tr("A client asks {who} to sync: to catch up with the leader.")
+def _arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
+    sender, to, message, refusal = delivery
+    values = {"senders": sender, "who": to, "kind": type(message).__name__}
+    values["what"] = brief(zxid := getattr(getattr(message, "txn", message), "zxid", None))
+    is_queued = any(txn.zxid == zxid for txn in getattr(event.after.processes.get(to), "not_logged", ()))
+    match message:
+        case _ if refusal and type(message) in m.PACKETS:
+            yield fact("{who} {who:ignores|ignore} an old {kind} from {senders}.", DETAIL, **values)
+        case m.DIFF() | m.TRUNC() | m.SNAP() | m.NEWLEADER():
+            yield fact("{senders} {senders:sends|send} {kind} to {who}.", **values)
+        case m.UPTODATE():
+            yield fact("A quorum has the history, so {who} may commit it and serve clients.", **values)
         case _:
-            return None
-    if leader := those(event, lambda old, new: new.last_proposed > old.last_proposed and new.last_proposed.counter):
-        before: Any = event.before.processes[leader[0]]
-        zxids = _listed({zxid for zxid in _peers(event, leader)[0].outstanding if zxid > before.last_proposed})
-        if zxids:
-            return tr(
-                "{asked}. {who} {zxids:gives it the zxid|uses the zxids} {zxids}.", asked=asked, who=leader, zxids=zxids
-            )
-    return tr("{happened}.", happened=asked)
+            yield from _of_broadcast(message, is_queued, values)
+            yield from _of_clients(message, values)
+    if message in getattr(event.after.processes.get(to), "waiting", ()):
+        yield fact("{who} {who:serves|serve} no clients now, so the request waits.", **values)
 
 
-def _others(event: Event) -> str | None:
-    match event.message:
+def _of_broadcast(message: Any, is_queued: bool, values: dict[str, str]) -> Iterator[Fact]:
+    match message:
+        case m.COMMIT() if is_queued:
+            yield fact("The commit of {what} reaches {who}, and has to wait in memory, too.", **values)
+        case m.PROPOSAL() | m.INFORM() if is_queued:
+            yield fact("{who} {who:is|are} not up to date yet, and {who:keeps|keep} {what} in memory.", **values)
+        case m.PROPOSAL():
+            yield fact("{senders} proposes {what} to {who}.", **values)
+        case m.ACK(acknowledged) if acknowledged.counter:
+            yield fact("{senders} {senders:acknowledges|acknowledge} {what}.", **values)
+        case m.COMMIT():
+            yield fact("{senders} tells {who} that {what} {what:is|are} committed.", **values)
+        case m.INFORM():
+            yield fact("{senders} informs {who} of the committed {what}.", **values)
+        case m.COMMITANDACTIVATE() | m.INFORMANDACTIVATE():
+            yield fact("{senders} tells {who} that the new configuration is active.", **values)
+
+
+def _of_clients(message: Any, ends: dict[str, str]) -> Iterator[Fact]:
+    match message:
+        case m.WriteRequest():
+            yield fact("A client asks {who} to write.", **ends)
+        case m.REQUEST(type=m.SYNC_TYPE):
+            yield fact("{senders} {senders:passes|pass} the sync on to {who}.", **ends)
+        case m.REQUEST():
+            yield fact("{senders} {senders:passes|pass} the write on to {who}.", **ends)
+        case m.ReadRequest():
+            yield fact("A client asks {who} to read.", **ends)
+        case m.SyncRequest():
+            yield fact("A client asks {who} to sync: to catch up with the leader.", **ends)
         case m.SYNC():
-            return event.tr("{senders} answers the sync of {who}, after all earlier commits.")
+            yield fact("{senders} answers the sync of {who}, after all earlier commits.", **ends)
         case m.ConnectRequest(session):
-            return event.tr("The client of session {session} connects to {who}.", session=session)
+            yield fact("The client of session {session} connects to {who}.", session=session, **ends)
         case m.REVALIDATE(session, _, None):
-            return event.tr("{senders} asks {who} whether session {session} is open.", session=session)
-        case m.REVALIDATE(session, _, valid):
+            yield fact("{senders} asks {who} whether session {session} is open.", session=session, **ends)
+        case m.REVALIDATE(_, _, valid):
             answer = tr("session open") if valid else tr("session closed")
-            return event.tr("{senders} answers {who}: {answer}.", answer=answer)
-        case m.Closed():
-            return event.tr("{who} {who:notices|notice} that a connection is gone.")
-    return None
+            yield fact("{senders} answers {who}: {answer}.", answer=answer, **ends)
+
+
+def _preparation(delivery: Delivery, event: Event) -> Iterator[Fact]:
+    ends = {"senders": delivery.sender, "who": delivery.to}
+    match delivery.message:
+        case m.FOLLOWERINFO() | m.OBSERVERINFO():
+            yield fact("{senders} {senders:registers|register} with {who}.", **ends)
+        case m.LEADERINFO(zxid):
+            yield fact("{senders} tells {who} that the new epoch is {epoch}.", epoch=zxid.epoch, **ends)
+        case m.ACKEPOCH():
+            yield fact("{senders} {senders:reports its last zxid|report their last zxids} to {who}.", **ends)
+        case m.Connect():
+            yield fact("{senders} {senders:asks|ask} to follow {who}.", **ends)
+        case m.Connected():
+            yield fact("{senders} {senders:welcomes|welcome} {who}.", **ends)
+        case m.ACK(zxid):
+            yield fact("{senders} {senders:confirms|confirm} epoch {epoch} to {who}.", epoch=zxid.epoch, **ends)
+        case m.Tick():
+            yield fact("{who} {who:checks|check} which followers still answer pings.", **ends)
+        case other:
+            alike = {m.Closed: Closed(), m.ConnectTimeout: ConnectTimeout()}.get(type(other), other)
+            yield from election.arrival(delivery._replace(message=alike), event)
+
+
+def _record(record: Any) -> str | None:
+    match record:
+        case m.Logged(txn):
+            return brief(txn.zxid)
+        case m.LoggedRun(txns):
+            return str(_listed([txn.zxid for txn in txns]))
+        case m.AcceptedEpoch(epoch):
+            return tr("the accepted epoch {epoch}", epoch=epoch)
+        case m.CurrentEpoch(epoch):
+            return tr("epoch {number}", number=epoch)
+        case m.Activated() | m.Proposed():
+            return tr("the new configuration")
+        case m.Truncated():
+            return tr("the truncation of the log")
+    return tr("the snapshot") if isinstance(record, m.Snapshot) else None
+
+
+WORDING = Wording(of_results=results, of_record=_record)

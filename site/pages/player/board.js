@@ -4,6 +4,7 @@
 
   const NARROW = 590; // below this width the letters of the wide picture would be too small
   const TRAVEL = 700; // milliseconds in which a message moves along its arrow
+  const MOST_TICKS = 100; // in a longer run, each tick of the strip stands for several rounds
   const COLOURS = /\b(red|blue|green)\b/;
 
   class Board {
@@ -30,8 +31,11 @@
         if (moves) svg.querySelectorAll(".arrow .way").forEach(travel);
       }
       // A round that is still to come has no name, because that could give an answer away.
-      this.strip.replaceChildren(...this.rounds.map((each, at) =>
-        lab.element("i", cover || at > round ? "" : `${at === round ? "tp-here" : "tp-past"}${each.alarm ? " tp-broken" : ""}`)));
+      const share = Math.ceil(this.rounds.length / MOST_TICKS), here = Math.floor(round / share);
+      this.strip.replaceChildren(...Array.from({ length: Math.ceil(this.rounds.length / share) }, (_, at) => {
+        const broken = this.rounds.slice(at * share, Math.min((at + 1) * share, round + 1)).some((each) => each.alarm);
+        return lab.element("i", cover || at > here ? "" : `${at === here ? "tp-here" : "tp-past"}${broken ? " tp-broken" : ""}`);
+      }));
     }
 
     // The sentence of a round and its narration. A screen reader is told of a violated invariant, which others see.

@@ -112,6 +112,7 @@ class FollowingLog:
         except DAMAGED:
             raise BadInput(f"{path}: this is not a recording of a server") from None
         self.captions: dict[int, list[str]] = {}
+        self.splits = ()  # here a partition is a step
         self.boards = {"tree": board}
         self._steps = self._zxid = 0
 

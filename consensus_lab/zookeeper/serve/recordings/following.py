@@ -39,7 +39,7 @@ class Following:
         self._running = set(recordings)
         self._merging = Merging(recordings)
         self.start = self._merging.world
-        self.captions = self._merging.captions
+        self.captions, self.splits = self._merging.captions, self._merging.splits
         self.boards = {"tree": partial(tree_board, self._merging.changes)}
 
     def goes_on(self) -> bool:

@@ -121,6 +121,7 @@ class Merging:
         self.world = World.of(cast_of(recordings))
         self.steps: list[WorldStep] = []
         self.captions: dict[int, list[str]] = {}
+        self.splits: list[tuple[int, tuple[tuple[Address, ...], ...]]] = []  # for the board: step and sides
         self.left_out = 0
         self.changes: dict[str, Any] = {}  # what each write changes in the tree, by its sentence
         self._queues = {node: deque[Entry]() for node in recordings}
@@ -295,7 +296,8 @@ class Merging:
         """Tell of a partition or its end. It takes no step: what it loses is simply never heard."""
         if any(queue and queue[0].at < entry.at for queue in self._queues.values()):
             return False  # it concerns all servers, so it waits for the earlier events of all
-        sides = " | ".join(" ".join(f"n{sid}" for sid in side) for side in entry.facts[0])
+        self.splits.append((len(self.steps), tuple(tuple(f"n{sid}" for sid in side) for side in entry.facts[0])))
+        sides = " | ".join(map(" ".join, self.splits[-1][1]))
         return self.say(f"✂ The network is split: {sides}" if sides else "The network is whole again.")
 
     def agree(self, entry: Entry) -> bool:

@@ -4,7 +4,7 @@ from consensus_lab.zookeeper.simulation.board.client import client_board
 from consensus_lab.zookeeper.simulation.board.files import files_board
 from consensus_lab.zookeeper.simulation.board.packet import packet_board
 from consensus_lab.zookeeper.simulation.board.processors import processors_board
-from consensus_lab.zookeeper.simulation.board.sentences import phase, say
+from consensus_lab.zookeeper.simulation.board.sentences import WORDING, phase, say
 from consensus_lab.zookeeper.simulation.board.sessions import sessions_board
 from consensus_lab.zookeeper.simulation.board.tree import tree_board
 from consensus_lab.zookeeper.simulation.board.watches import watches_board
@@ -19,4 +19,4 @@ BOARDS = {
     "watches": watches_board,
 }
 
-__all__ = ["BOARDS", "phase", "say"]
+__all__ = ["BOARDS", "WORDING", "phase", "say"]

@@ -28,7 +28,7 @@ def deeds(calls: list[Call]) -> Iterator[str]:
             else getattr(request, "watch", False)
         )
         groups.setdefault((type(request), call.error, kind), []).append(call)
-    for group in groups.values():
+    for group in (part for alike in groups.values() for part in _equal(alike)):
         who = in_order(call.client for call in group)
         if isinstance(group[0].request, m.Connect):
             yield _connected(who, group[0])
@@ -38,6 +38,22 @@ def deeds(calls: list[Call]) -> Iterator[str]:
             yield tr("ZooKeeper refuses {who}, because {why}", who=who, why=reason(group[0].error))
         else:
             yield _done(who, group)
+
+
+def _equal(group: list[Call]) -> list[list[Call]]:
+    """Clients share a clause only if they have done the same to the same nodes, or each to one node of its own."""
+    clients = {call.client: [each for each in group if each.client == call.client] for call in group}
+    request, paths = group[0].request, [getattr(call.request, "path", "") for call in group]
+    one_each = len(clients) == len(group) and not group[0].error
+    if one_each and isinstance(request, m.Create) and len(set(map(parent_of, paths))) == 1:
+        return [group]
+    if one_each and isinstance(request, m.Exists) and request.watch and len(set(paths)) == len(paths):
+        return [group]
+    parts: dict[object, list[Call]] = {}
+    for own in clients.values():
+        is_general = isinstance(request, m.Connect) or (own[0].error and not isinstance(request, Read))
+        parts.setdefault(is_general or repr([call.request for call in own]), []).extend(own)
+    return list(parts.values())
 
 
 def _connected(who: Names, call: Call) -> str:
@@ -63,7 +79,7 @@ def _read(who: Names, group: list[Call]) -> str:
     request, path = group[0].request, _paths(group)
     if group[0].error:
         if request.watch and isinstance(request, m.Exists):
-            return tr("{who} {who:watches|watch} {path}, which does not exist yet", who=who, path=path)
+            return tr("{who} {who:watches|watch} {path}, which does not exist", who=who, path=path)
         return tr("{who} {who:looks|look} for {path} in vain", who=who, path=path)
     if isinstance(request, m.Exists):
         if request.watch and 1 < len(who) == len({call.request.path for call in group}):
@@ -91,10 +107,13 @@ def _done(who: Names, group: list[Call]) -> str:
             return tr("{who} {who:creates|create} {path}", who=who, path=_paths(group))
         case m.Delete():
             return tr("{who} {who:deletes|delete} {path}", who=who, path=_paths(group))
-        case m.SetData() if len(group) == 1:
-            return tr("{who} writes {data} into {path}", who=who, data=quoted(request.data), path=request.path)
+        case m.SetData() if len(group) == len(who):
+            return tr(
+                "{who} {who:writes|write} {data} into {path}", who=who, data=quoted(request.data), path=request.path
+            )
         case m.SetData():
-            return tr("{who} {who:writes|write} {count} times to {path}", who=who, count=len(group), path=_paths(group))
+            count = len(group) // len(who)
+            return tr("{who} {who:writes|write} {count} times to {path}", who=who, count=count, path=_paths(group))
         case m.Multi():
             return _transaction(who, group)
         case m.CloseSession():

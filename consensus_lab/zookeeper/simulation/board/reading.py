@@ -1,6 +1,6 @@
 """What the boards read of a run: the server, the clients, their past, and the world around them.
 
-A board is given the whole simulated world. This package may not import the simulator, so the four functions at the end
+A board is given the whole simulated world. This package may not import the simulator, so the functions at the end
 are the only places that know its attributes.
 """
 
@@ -33,6 +33,11 @@ def server_of(view: View) -> ServerView:
     if server is not None:
         state: ServerView = server.view
         return state
+    return saved_by_server(view)
+
+
+def saved_by_server(view: View) -> ServerView:
+    """What the server's disk would bring back."""
     fresh: Any = view.cast.processes[SERVER]
     return _on_disk(fresh.clients, fresh.nodes, tuple(view.journal(SERVER)))
 
@@ -98,6 +103,11 @@ def now(world: Any) -> float:
     """The time in seconds."""
     seconds: float = world.now / MICROSECOND
     return seconds
+
+
+def is_running(world: Any, node: Address) -> bool:
+    """Whether a node is neither down nor paused."""
+    return bool(world.machines[node].running)
 
 
 def timers(world: Any, node: Address) -> dict[Any, tuple[float, float]]:

@@ -2,24 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any
 
-from consensus_lab.kernel import Address, Disconnected
+from consensus_lab.kernel import Address, Disconnected, View
+from consensus_lab.kernel.facts import RESULT, USUAL, Fact, Wording, fact, told
 from consensus_lab.kernel.picture import QUIET, Event, Names
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.calls import Call, calls_in
 from consensus_lab.zookeeper.simulation.board.deeds import deeds
-from consensus_lab.zookeeper.simulation.board.reading import RECENT, client_names, held_by, past, server_of
+from consensus_lab.zookeeper.simulation.board.holders import holding
+from consensus_lab.zookeeper.simulation.board.reading import (
+    RECENT,
+    client_names,
+    held_by,
+    past,
+    server_of,
+    waiting_for_disk,
+)
 from consensus_lab.zookeeper.simulation.board.words import in_order, is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
-LONGEST = 135
-"""A sentence gets no further clause that would make it longer."""
+Held = Callable[[View, Address], tuple[str, ...]]
 
 
 def phase(message: Any) -> str | None:
@@ -43,25 +51,38 @@ def say(event: Event) -> str | None:
     moments = past(event.after, SERVER, _count(event, SERVER) + RECENT)
     first = len(moments) - _count(event, SERVER)
     calls = calls_in(moments)
-    clauses = [
-        *_expiries(event),
-        *_of_store(event),
-        *_of_requests(event, calls, first),
-        *_of_server(moments[first:]),
-        *of_clients(event, {call.client for call in calls if call.place >= first}),
-    ] or [*_of_arrivals(event)]
-    if not clauses:
-        return None
-    sentence = clauses[0]
-    for clause in clauses[1:]:
-        if _width(sentence) + _width(clause) <= LONGEST:
-            sentence += tr("; ") + clause
-    is_name = sentence.startswith((*event.after.cast.addresses, "/"))
-    return tr("{happened}.", happened=sentence if is_name else sentence[0].upper() + sentence[1:])
+    served = {call.client for call in calls if call.place >= first}
+    asked = [*_of_store(event), *_of_requests(event, calls, first), *_of_server(event, moments[first:])]
+    facts = [*_facts(event, _expiries(event), RESULT), *_facts(event, asked)]
+    facts += _facts(event, of_clients(event, served, held=holding), RESULT)
+    return told(facts or _facts(event, _of_arrivals(event))) or None
 
 
-def _width(text: str) -> int:
-    return sum(1 if letter.isascii() else 2 for letter in text)
+def _facts(event: Event, clauses: Iterable[str], weight: int = USUAL) -> Iterator[Fact]:
+    for clause in clauses:
+        is_name = clause.startswith((*event.after.cast.addresses, "/"))
+        yield fact("{happened}.", weight, happened=clause if is_name else clause[0].upper() + clause[1:])
+
+
+def _results(before: View, after: View) -> Iterator[Fact]:
+    """What a fault has meant for the clients at once."""
+    event = Event(None, Names(), Names(), (), before, after)
+    return _facts(event, of_clients(event, set(), ("lost",), holding))
+
+
+def _record(record: Any) -> str:
+    if isinstance(record, m.Logged):
+        kind, _, path = record.transaction.partition(", ")[2].partition(" ")
+        named = {
+            "create_session": tr("the new session"),
+            "close_session": tr("the end of a session"),
+            "error": tr("the refusal"),
+        }
+        return tr("the change of {path}", path=path.strip("'")) if path else named.get(kind, tr("the transaction"))
+    return tr("the snapshot") if isinstance(record, m.Saved) else tr("the count of restarts")
+
+
+WORDING = Wording(of_results=_results, of_record=_record)
 
 
 def _count(event: Event, node: Address) -> int:
@@ -78,13 +99,16 @@ def _expiries(event: Event) -> Iterator[str]:
     who = in_order(name for (name, lived), (_, lives) in pairs if name and lived and not lives and name not in closing)
     if who and any(isinstance(each.message, m.Expire | m.ServerTick | m.OnDisk) for each in event.deliveries):
         expiry = tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)
+        if len(who) == 1 and (who[0], True) in after.sessions:
+            expiry = tr("{who}'s old session expires", who=who)
         gone = sum(not after.sessions[node.owner - 1][1] for node in before.nodes if node.owner)
-        one, more = tr("{told}, so a node is deleted", told=expiry), tr("{told}, so nodes are deleted", told=expiry)
-        yield more if gone > 1 else one if gone else expiry
+        one = tr("{told}, so an ephemeral node is deleted", told=expiry)
+        yield tr("{told}, so ephemeral nodes are deleted", told=expiry) if gone > 1 else one if gone else expiry
 
 
 def _of_store(event: Event) -> Iterator[str]:
-    store: Any = event.after.processes.get(STORE)
+    store: Any = event.before.processes.get(STORE)
+    newest = getattr(store, "newest", -1)
     for sender, _, word, _ in event.deliveries:
         if isinstance(word, m.Write) and store is not None:
             did = tr(
@@ -93,7 +117,7 @@ def _of_store(event: Event) -> Iterator[str]:
                 data=quoted(word.text.encode()),
                 token=word.token,
             )
-            is_taken = (store.text == word.text) or store.takes(word)
+            is_taken, newest = not store.fenced or word.token >= newest, max(newest, word.token)
             yield did if is_taken else tr("{did}, and the store refuses it", did=did)
 
 
@@ -112,19 +136,20 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
         yield own[0].arrival(name, SERVER) if len(own) == 1 else several
 
 
-def _of_server(moments: list[Moment]) -> Iterator[str]:
+def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
     for name, word in (moment.word for moment in moments):
         if isinstance(word, m.Auth | m.SetWatches):
             yield word.arrival(name, SERVER)
-    if woken := in_order(
-        to for moment in moments for to, message in moment.outcome.sent if isinstance(message, m.Event)
-    ):
+    sent, held = (each for moment in moments for each in moment.outcome.sent), waiting_for_disk(event.after)[1]
+    if woken := in_order(to for to, message in sent if isinstance(message, m.Event) and message not in held):
         yield tr("ZooKeeper wakes {who}", who=woken)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):
         yield tr("the server takes a snapshot")
 
 
-def of_clients(event: Event, served: set[Address], left_out: Collection[str] = ()) -> Iterator[str]:
+def of_clients(
+    event: Event, served: set[Address], left_out: Collection[str] = (), held: Held = held_by
+) -> Iterator[str]:
     """What has changed for the clients. The sentences about those that were `served` say already that they connect.
 
     `left_out` has the kinds of change, such as "finished", that the caller tells in its own way.
@@ -132,7 +157,7 @@ def of_clients(event: Event, served: set[Address], left_out: Collection[str] = (
     changes: dict[str, list[Address]] = {}
     for name in client_names(event.after):
         if name in event.before.processes and name in event.after.processes:
-            for change in (*_of_connection(event, name, name in served), *_of_recipe(event, name)):
+            for change in (*_of_connection(event, name, name in served), *_of_recipe(event, name, held)):
                 if change not in left_out:
                     changes.setdefault(change, []).append(name)
     for change, names in changes.items():
@@ -164,8 +189,8 @@ def _of_connection(event: Event, name: Address, is_served: bool) -> Iterator[str
         yield "connected"
 
 
-def _of_recipe(event: Event, name: Address) -> Iterator[str]:
-    had, has = held_by(event.before, name), held_by(event.after, name)
+def _of_recipe(event: Event, name: Address, held: Held) -> Iterator[str]:
+    had, has = held(event.before, name), held(event.after, name)
     was_over, end = (getattr(view.processes[name], "recipe_ended", "") for view in (event.before, event.after))
     if has and not had:
         yield "works" if not has[0].startswith("/") else "leads" if is_election(has) else "holds"
@@ -181,17 +206,31 @@ def _of_arrivals(event: Event) -> Iterator[str]:
     def at(*kinds: type) -> Names:
         return in_order(each.to for each in event.deliveries if isinstance(each.message, kinds))
 
+    def sending(kind: type) -> Names:
+        return in_order(step.to for step in event.steps if step.sends(kind))
+
     if who := at(m.Event):
         yield tr("the event reaches {who}", who=who)
     if who := at(m.Reply, m.Refused, m.Written, m.Connected):
         yield tr("{who} {who:gets its answer|get their answers}", who=who)
     if who := in_order(each.sender for each in event.deliveries if isinstance(each.message, m.Ping)):
         yield tr("time passes, and {who} {who:pings|ping} the server", who=who)
+    elif who := sending(m.Connect):
+        yield tr("{who} {who:tries|try} to connect again", who=who)
     elif at(m.Tick, m.Pong, m.ServerTick, m.Slept, m.Expire):
         yield tr("time passes")
-    if who := at(m.HungUp, Disconnected):
+    yield from _of_endings(event)
+    if who := in_order({*at(m.Turn)} & {*sending(m.Delete)}):
+        yield tr("{who} {who:has|have} done the work, and {who:sends|send} a Delete", who=who)
+    elif who := at(m.Turn):
+        yield tr("{who} {who:is|are} at work", who=who)
+    yield from [tr("the server has read its log")] * len(at(m.LogRead))
+
+
+def _of_endings(event: Event) -> Iterator[str]:
+    """The simulator tells every node of a crash, but clients have no connections with each other."""
+    ended = [each for each in event.deliveries if isinstance(each.message, m.HungUp | Disconnected)]
+    if who := in_order(each.sender for each in ended if each.to == SERVER):
+        yield tr("the server notices that the connection to {who} has ended, which ends no session", who=who)
+    if who := in_order(each.to for each in ended if each.sender == SERVER and each.to != STORE):
         yield tr("{who} {who:notices|notice} that a connection has ended", who=who)
-    if who := at(m.Turn):
-        yield tr("{who} {who:goes|go} on", who=who)
-    if at(m.LogRead):
-        yield tr("the server has read its log")

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid
+from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid, not_on_disk, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation.board.reading import (
@@ -14,6 +14,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     connection_chip,
     now,
     past,
+    saved_by_server,
     server_of,
     timers,
 )
@@ -106,9 +107,9 @@ def _at_server(view: View, name: Address, ends: dict[Address, float]) -> Bar:
     lives = [lives for client, lives in server.sessions if client == name]
     if not lives:
         return _from_now(view, Chip(tr("no session"), "grey", "dashed"))
-    if not lives[-1]:
-        return _from_now(view, Chip(tr("session is over"), "red", "solid"))
-    chip = Chip(tr("session lives"), "green", "solid")
+    chip = Chip(tr("session lives"), "green", "solid") if lives[-1] else Chip(tr("session is over"), "red", "solid")
+    if unwritten(view, SERVER) and lives != [each for client, each in saved_by_server(view).sessions if client == name]:
+        chip = not_on_disk(chip)
     if name not in ends:
         return _from_now(view, chip)
     return Bar(ends[name] - TIMEOUT - STEP * bool(server.buckets), ends[name], chip)

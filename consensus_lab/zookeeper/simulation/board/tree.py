@@ -5,33 +5,37 @@ from __future__ import annotations
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, Watch
+from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, Watch, not_on_disk, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
+from consensus_lab.zookeeper.simulation.board.holders import holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     connection_chip,
-    held_by,
     in_flight,
+    is_running,
     past,
+    saved_by_server,
     server_of,
 )
 from consensus_lab.zookeeper.simulation.board.words import is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.live_server import ServerView, Znode
-from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, SetData, Write, Written
+from consensus_lab.zookeeper.simulation.messages import Delete, Event, Refused, Reply, SetData, Write, Written
 from consensus_lab.zookeeper.wire.paths import parent_of
 
 MOST_NODES = 48
 
 
 def tree_board(view: View) -> Board:
-    """The server has a card only while it is down. The tree is then the one on its disk."""
+    """The server has a card only while it is paused or down. If it is down, the tree is the one on its disk."""
     server = server_of(view)
     clients: dict[Address, Any] = {name: view.processes.get(name) for name in client_names(view)}
     shown = server.nodes[:MOST_NODES]
     items = {_key(node.path): _item(node, server, view) for node in shown}
+    if unwritten(view, SERVER):
+        _mark_unsaved(items, server, saved_by_server(view))
     watches = dict.fromkeys((*server.data_watches, *server.child_watches))
     for path in {path for path, _ in watches} - {node.path for node in shown}:
         exists = path == "/" or any(node.path == path for node in server.nodes)
@@ -40,11 +44,23 @@ def tree_board(view: View) -> Board:
     badges = {name: _badge(name, client, server, view) if client else Chip() for name, client in clients.items()}
     if STORE in view.cast.processes:
         badges[STORE] = _of_store(view.processes.get(STORE), view)
-    if SERVER not in view.processes:
+    if not is_running(view, SERVER):
         badges[SERVER] = Chip()
     tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches))
     legend = (Chip(tr("persistent"), "ink", "hollow"), Chip(tr("ephemeral"), "teal", "hollow"))
-    return Board(badges, tree, _note(view, server), legend)
+    held = [Chip(tr("of the holder"), "green", "solid")] * any(item.chip.look == "solid" for item in items.values())
+    missing = [Chip(tr("not there"), "grey", "dashed")] * any(item.chip.tone == "grey" for item in items.values())
+    return Board(badges, tree, _note(view, server), (*legend, *held, *missing))
+
+
+def _mark_unsaved(items: dict[Path, Item], server: ServerView, saved: ServerView) -> None:
+    """The server changes its tree before the transaction is on disk, and holds only its answers back."""
+    now, before = ({node.path: (node.data, node.version) for node in each.nodes} for each in (server, saved))
+    for path in sorted(now | before):
+        if path not in now:
+            items[_key(path)] = Item(not_on_disk(Chip(_name(path), look="hollow")), tr("removed"))
+        elif now[path] != before.get(path) and (item := items.get(_key(path))):
+            items[_key(path)] = item._replace(chip=not_on_disk(item.chip))
 
 
 def _key(path: str) -> Path:
@@ -62,7 +78,7 @@ def _item(node: Znode, server: ServerView, view: View) -> Item:
     owner = server.sessions[node.owner - 1][0] if node.owner else None
     client: Any = view.processes.get(owner or "")
     chip = Chip(_name(node.path), "teal" if owner else "ink", "hollow")
-    if client and client.session == node.owner and parent_of(node.path) in held_by(view, owner or ""):
+    if client and client.session == node.owner and {node.path, parent_of(node.path)} & {*holding(view, owner or "")}:
         chip = Chip(chip.text, "green", "solid")
     words = (moment.word[1] for moment in past(view, SERVER))
     shows_version = node.version or any(isinstance(word, SetData) and word.path == node.path for word in words)
@@ -76,7 +92,9 @@ def _item(node: Znode, server: ServerView, view: View) -> Item:
 
 def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
     """What matters most about a client, as the client itself sees it."""
-    if held := held_by(view, name):
+    if held := holding(view, name):
+        if is_stale(view, name):
+            return Chip(tr("☆ old leader") if is_election(held) else tr("☆ old holder"), "red")
         if not held[0].startswith("/"):
             return Chip(tr("★ works"), "green")
         return Chip(tr("★ leads") if is_election(held) else tr("★ holds it"), "green")
@@ -107,7 +125,7 @@ def _last_answer(heard: list[Any]) -> Chip:
     for answer in reversed(heard):
         match getattr(answer, "value", None):
             case (bytes() as data, _):
-                return Chip(tr("has read {data}", data=quoted(data)))
+                return Chip(tr("has read {data}", data=quoted(data)) if data else tr("read no data"))
     return Chip()
 
 
@@ -115,10 +133,10 @@ def _of_store(store: Any, view: View) -> Chip:
     if not store or store.newest < 0:
         return Chip()
     if any(word == Written(False) for _, _, word in in_flight(view)):
-        return Chip(tr("✗ refuses: has token {token}", token=store.newest), "red")
+        return Chip(tr("⊘ has seen no. {token}", token=store.newest), "red")
     data = quoted(store.text.encode())
     if store.fenced:
-        return Chip(tr("has {data}, token {token}", data=data, token=store.newest))
+        return Chip(tr("has {data}, no. {token}", data=data, token=store.newest))
     return Chip(tr("has {data}", data=data))
 
 
@@ -126,7 +144,14 @@ def _note(view: View, server: ServerView) -> Chip:
     """The count of all events lets a herd be compared with a queue."""
     if SERVER not in view.processes:
         return Chip(tr("The server is down. This tree is what its disk holds."), "grey")
+    for name in (name for name in client_names(view) if is_stale(view, name)):
+        if is_election(holding(view, name)):
+            return Chip(tr("{node} still believes that it leads, but its session has expired.", node=name), "red")
+        return Chip(tr("{node} has lost the lock with its session, and does not know that.", node=name), "red")
     if len(server.nodes) > MOST_NODES:
         return Chip(tr("The first {count} of {all} nodes.", count=MOST_NODES, all=len(server.nodes)), "grey")
+    for name, _, word in in_flight(view):  # a fault now would not catch the holder inside of its critical section
+        if isinstance(word, Delete) and parent_of(word.path) in holding(view, name):
+            return Chip(tr("{node} has already sent the Delete of its node.", node=name), "grey")
     events = sum(moment.outcome.events for moment in past(view, SERVER, 1))
     return Chip(tr("Events so far: {count}", count=events), "grey") if events else Chip()

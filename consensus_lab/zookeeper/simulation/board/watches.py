@@ -8,6 +8,7 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree
 from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation.board.calls import calls_in
 from consensus_lab.zookeeper.simulation.board.reading import client_names, connection_chip, past, server_of
 from consensus_lab.zookeeper.simulation.board.words import quoted
@@ -41,7 +42,10 @@ def watches_board(view: View) -> Board:
         items[str(place),] = Item(Chip(heading), "" if entries else tr("empty"))
         items |= {(str(place), key): item for key, item in entries.items()}
     badges = {each: Chip() for each in client_names(view)}
-    return Board(badges | ({name: connection_chip(client.state)} if client else {}), Tree(items))
+    if client:
+        is_unaware = client.state is KeeperState.CONNECTED and name not in dict(server_of(view).connected)
+        badges[name] = Chip(tr("not connected"), "amber") if is_unaware else connection_chip(client.state)
+    return Board(badges, Tree(items))
 
 
 def _watching(view: View) -> Address:

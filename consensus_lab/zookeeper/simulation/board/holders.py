@@ -1,0 +1,61 @@
+"""Who holds a lock, and who only believes so."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from consensus_lab.kernel import Address, View
+from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
+from consensus_lab.zookeeper.simulation.board.reading import held_by, in_flight, past, server_of
+from consensus_lab.zookeeper.simulation.cast import STORE
+from consensus_lab.zookeeper.simulation.messages import Delete, GetChildren, Reply
+from consensus_lab.zookeeper.wire.paths import parent_of
+
+IN_LINE = re.compile(r"__r?lock__\d+$")
+ONE_NODE = ("/lock", "/master", "/leader")
+"""An ephemeral node with such a name is a lock by itself."""
+
+
+def holding(view: View, name: Address) -> tuple[str, ...]:
+    """The paths of the locks that a client takes for its own, or the names of its other critical sections.
+
+    Most recipes declare their sections. Those that write to the store do not, and a client that only obeys commands
+    has no recipe, so their locks are read from what ZooKeeper has answered.
+    """
+    client: Any = view.processes.get(name)
+    if client is None:
+        return ()
+    own = [node.path for node in server_of(view).nodes if node.owner and node.owner == client.session]
+    if held := held_by(view, name):
+        paths = [each for each in held if each.startswith("/")] or [parent_of(p) for p in own if IN_LINE.search(p)]
+        return tuple(paths) or (() if client.recipe_ended else held)
+    if client.recipe is None:
+        return tuple(path for path in own if path.endswith(ONE_NODE))
+    if STORE in view.cast.processes and not client.recipe_ended and client.state is not KeeperState.EXPIRED_SESSION:
+        return _granted(view, name, bool(own))
+    return ()
+
+
+def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
+    """The lock whose latest list, read or still on its way, has this client first in line."""
+    lives, path, granted = getattr(view.processes[name], "lives", 0), "", False
+    prefix = f"{name}-{lives + 1}__" if lives else f"{name}__"
+    words = [word for moment in past(view, name) for word in (moment.word, *moment.outcome.sent)]
+    for word in (*words, *(word for _, to, word in in_flight(view) if to == name)):
+        match word:
+            case GetChildren():
+                path, granted = word.path, False
+            case Reply((str(), *_) as names):
+                granted = min(map(str, names), key=lambda each: each[-DIGITS:]).startswith(prefix)
+            case Delete() if not has_node:
+                granted = False
+    return (path,) if path and granted else ()
+
+
+def is_stale(view: View, name: Address) -> bool:
+    """Whether a client takes a lock for its own, although the server has ended its session."""
+    sessions, number = server_of(view).sessions, getattr(view.processes.get(name), "session", 0)
+    is_over = 0 < number <= len(sessions) and not sessions[number - 1][1]
+    return is_over and any(section.startswith("/") for section in holding(view, name))
