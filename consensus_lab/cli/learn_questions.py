@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from functools import cached_property
 
 import click
 
@@ -17,7 +16,7 @@ from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.cli.terminal_lines import broken, in_rows
 from consensus_lab.grading.choices import choices_in, stories_of, with_choices
 from consensus_lab.grading.lessons import Exercise
-from consensus_lab.grading.predictions import Story
+from consensus_lab.grading.stories.questions import Question, has_news
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
@@ -30,34 +29,6 @@ FEW = 10
 LOWEST, HIGHEST = 8, 18  # lines of the picture
 COLOURS = {"red": "red", "blue": "blue", "green": "green", "amber": "yellow", "teal": "cyan"}
 COLOURS |= {"violet": "magenta", "pink": "magenta"}
-
-
-@dataclass
-class Question:
-    """One story. The part before the question has a deck of its own, for even a layout could give the end away."""
-
-    story: Story
-    outcome: str
-
-    @cached_property
-    def beginning(self) -> Deck:
-        stage = self.story.play(until_it_breaks_off=True)
-        return Deck(stage.start, stage.steps)
-
-    @cached_property
-    def whole(self) -> Deck:
-        """It has the same rounds up to the question."""
-        deck = Deck(self.beginning.start, self.beginning.steps)
-        deck.extend(self.story.play().steps[len(deck.steps) :])
-        return deck
-
-    @cached_property
-    def end(self) -> int:
-        """The round in which the outcome is seen. After it only time passes, and the picture stays as it is."""
-        at, names = self.whole.last, self.whole.slide(self.whole.last).names
-        while at > self.beginning.last + 1 and names[at] == tr("time passes") and not _has_news(self.whole, at):
-            at -= 1
-        return at
 
 
 @dataclass
@@ -205,13 +176,8 @@ def worth_playing(deck: Deck, first: int) -> list[int]:
     rounds = range(first, deck.last + 1)
     if len(rounds) <= FEW:
         return list(rounds)
-    changing = [at for at in rounds[:-1] if _has_news(deck, at)]
+    changing = [at for at in rounds[:-1] if has_news(deck, at)]
     return [*changing, deck.last]
-
-
-def _has_news(deck: Deck, at: int) -> bool:
-    before, now = deck.scene(at - 1), deck.scene(at)
-    return (before.board, before.cards, before.cuts) != (now.board, now.cards, now.cuts)
 
 
 def _styled(span: Span) -> str:

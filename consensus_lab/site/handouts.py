@@ -4,26 +4,50 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
+from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lessons
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
 from consensus_lab.site.guides import whole_handout
+from consensus_lab.site.page_frame import OPENING
+from consensus_lab.site.sources import SOURCES
 
-RUNS = Path(__file__).resolve().parents[2] / "site" / "lessons"
+RUNS = SOURCES / "lessons"
 PLACE = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
 CHAPTERS = re.compile(r"\]\(\.\./\.\./(?:site|course)/\w+/")
 """How a handout links to a chapter, which 0.3.0 had in `course/`. On the site both are in one folder."""
 MINUTES = 15
 """For one exercise, with its part of the handout."""
+NEEDS_SERVERS = ("23_own_zookeeper",)
+"""The lessons that cannot be done in a browser."""
 
 
-def handout_pages() -> dict[str, str]:
+def own_lessons(folders: Iterable[Path]) -> tuple[Lesson, ...]:
+    """A teacher's lessons, for the site. Raises BuildFailed for a folder that cannot have a page."""
+    found: list[Lesson] = []
+    for folder in folders:
+        lesson = lesson_in(folder)
+        try:
+            if lesson is None or not (lesson.is_described and lesson.exercises and (folder / "hints.md").is_file()):
+                raise BuildFailed(f"{folder} is not a whole lesson: 'consensus-lab new lesson NAME' writes one")
+        except BadInput as error:
+            raise BuildFailed(str(error)) from error
+        if not re.fullmatch(r"[0-9]{2}_\w+", lesson.name):
+            raise BuildFailed(f"{folder} needs a name like 30_my_lesson: two digits, then letters, digits and _")
+        if any(other.short == lesson.short for other in (*lessons(), *found)):
+            raise BuildFailed(f"the site has a lesson called {lesson.short} already; give {folder} another name")
+        found.append(lesson)
+    return tuple(found)
+
+
+def handout_pages(own: Sequence[Lesson] = ()) -> dict[str, str]:
     """A page for each lesson, by its file name."""
-    return {f"lesson-{lesson.short}.md": page(lesson) for lesson in lessons()}
+    return {f"lesson-{lesson.short}.md": page(lesson) for lesson in (*lessons(), *own)}
 
 
 def handout_titles() -> dict[str, str]:
@@ -31,12 +55,13 @@ def handout_titles() -> dict[str, str]:
     return {f"lesson-{lesson.short}": tr("lesson {number}", number=number_of(lesson)) for lesson in lessons()}
 
 
-def with_menu(config: str) -> str:
+def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
     """The configuration of mkdocs with each lesson at its line LESSON of the menu, and all others at LESSONS."""
     placed = {found["name"] for found in PLACE.finditer(config)}
+    others = [one for one in (*lessons(), *own) if one.short not in placed]
 
     def entries(found: re.Match[str]) -> str:
-        here = [find_lesson(found["name"])] if found["name"] else [one for one in lessons() if one.short not in placed]
+        here = [find_lesson(found["name"])] if found["name"] else others
         return "".join(f"{found['indent']}- {json.dumps(_in_menu(one))}: lesson-{one.short}.md\n" for one in here)
 
     return PLACE.sub(entries, config)
@@ -60,12 +85,29 @@ def page(lesson: Lesson) -> str:
     start = "\n".join(("```sh", *steps, "```"))
     readme, beside = lesson.in_my_language("README.md"), beside_handout(lesson)
     sections = re.split(r"^(?=## )", CHAPTERS.sub("](", whole_handout(lesson)), flags=re.MULTILINE)
+    sections[0] = sections[0].replace("\n", f"\n\n{invitation(lesson)}\n\n{OPENING}\n", 1)
     parts = [*sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
+    if lesson.name not in NEEDS_SERVERS:
+        start = tr("Press **Do it here** at the top of this page. Or, with the installed program:") + f"\n\n{start}"
     parts += [f"## {tr('How to begin')} {{#how-to-begin}}", start, f"## {tr('Hints')} {{#hints}}", hints(lesson)]
     text = "\n\n".join(part.strip("\n") for part in parts if part.strip())
     for key, value in frame(lesson, metadata_of(beside)).items():
         text = with_entry(text, key, value)
-    return with_entry(text, "source", f"lessons/{lesson.name}/{readme}")
+    return with_entry(text, "source", "" if lesson.own else f"lessons/{lesson.name}/{readme}")
+
+
+def invitation(lesson: Lesson) -> str:
+    """The button that opens the editor, or the reason why there is none."""
+    if lesson.name in NEEDS_SERVERS:
+        why = tr(
+            "This project needs [the installed program](index.md#install). Its grader starts three real servers, "
+            "connects to them over TCP and kills them, and a browser can neither start a process nor open a socket."
+        )
+        return f'<div class="work-invitation" markdown>\n\n{why}\n\n</div>'
+    button = f'<button type="button" class="work-primary" data-lesson="{lesson.name}">{tr("Do it here")}</button>'
+    words = tr("Write your code and have it graded in this tab. There is nothing to install.")
+    offline = "<span hidden><span data-keep-offline></span></span>"  # the editor's menu takes it
+    return f'<div class="work-invitation" data-search-exclude>{button} <span>{words}</span>{offline}</div>'
 
 
 def frame(lesson: Lesson, metadata: Mapping[str, Any]) -> dict[str, Any]:

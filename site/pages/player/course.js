@@ -1,5 +1,6 @@
 // The reader's own progress: pages that are ticked stay ticked in this browser, and have a mark in the navigation.
-(function () {
+// The course's map shows the points of the lessons that were done here.
+(function (lab) {
   "use strict";
 
   const KEY = "consensus-lab-done";
@@ -16,17 +17,34 @@
     }
   }
 
+  function showPoints() {
+    for (const old of document.querySelectorAll(".course-points")) old.remove();
+    for (const [name, record] of Object.entries(lab.storage.all())) {
+      if (!Object.keys(record.marks).length) continue;
+      const page = CSS.escape(`lesson-${name.slice(3).replaceAll("_", "-")}.html`);
+      for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], [data-lesson="${CSS.escape(name)}"] + span`))
+        place.after(lab.element("span", "course-points", lab.storage.pointsIn(record)));
+    }
+  }
+
+  function tick(pages) {
+    try { localStorage.setItem(KEY, JSON.stringify([...pages])); } catch { /* the box stays ticked until the page is left */ }
+    mark();
+  }
+
+  lab.course = { done, tick };
+  for (const type of ["pageshow", "storage", "hashchange"]) addEventListener(type, showPoints);
+
   document.addEventListener("change", ({ target }) => {
     const page = target.dataset && target.dataset.page;
     if (!page) return;
     const pages = done();
     if (target.checked) pages.add(page); else pages.delete(page);
-    localStorage.setItem(KEY, JSON.stringify([...pages]));
-    mark();
+    tick(pages);
   });
 
   document.addEventListener("DOMContentLoaded", () => {
     for (const box of document.querySelectorAll("input[data-page]")) box.checked = done().has(box.dataset.page);
     mark();
   });
-})();
+})(window.ConsensusLab);

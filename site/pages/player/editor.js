@@ -4,7 +4,7 @@
 
   class Editor {
     constructor(laboratory, rules) {
-      this.laboratory = laboratory;
+      Object.assign(this, { laboratory, rules });
       this.rule = lab.element("select", "lab-rule");
       this.rule.setAttribute("aria-label", lab.tr("Rule"));
       for (const { rule, group } of rules) {
@@ -13,10 +13,8 @@
       }
       this.rule.value = Object.keys(laboratory.edits).find((name) => rules.some(({ rule }) => rule === name)) || this.rule.value;
       this.rule.addEventListener("change", () => this.show());
-      this.text = Object.assign(lab.element("textarea", "lab-text"), { spellcheck: false, rows: 10 });
-      this.text.setAttribute("aria-label", lab.tr("Source of the rule"));
-      this.text.setAttribute("autocapitalize", "off");
-      this.text.addEventListener("keydown", (event) => this.key(event));
+      this.text = Object.assign(lab.element("code-editor", "lab-text"), { label: lab.tr("Source of the rule") });
+      this.text.addEventListener("run", () => this.play());
       const head = lab.element("div", "lab-row"), foot = lab.element("div", "lab-row");
       head.append(lab.element("strong", "", lab.tr("Change a rule")), this.rule);
       foot.append(lab.action("lab-play", lab.tr("Replay with this rule"), () => this.play()), lab.action("lab-undo", lab.tr("As it was"), () => this.undo()));
@@ -29,7 +27,11 @@
     async show() {
       const rule = this.rule.value, { laboratory } = this;
       const source = laboratory.edits[rule] ?? await laboratory.trying(() => laboratory.ask({ ask: "source", rule }));
-      if (rule === this.rule.value && source !== undefined) { this.text.value = source; this.text.dataset.rule = rule; }
+      await this.text.ready?.catch(() => {}); // the editor says so itself
+      if (rule !== this.rule.value || source === undefined) return;
+      this.text.members = { "": this.rules.find((each) => each.rule === rule).members };
+      this.text.open(source);
+      this.text.dataset.rule = rule;
     }
 
     play() { return this.laboratory.edit({ ...this.laboratory.edits, [this.rule.value]: this.text.value }); }
@@ -45,22 +47,7 @@
       for (const option of this.rule.options) option.text = option.value + (option.value in this.laboratory.edits ? " ✎" : "");
     }
 
-    select(line) {
-      const lines = this.text.value.split("\n"), from = lines.slice(0, line - 1).join("\n").length + (line > 1);
-      this.text.focus({ preventScroll: true });
-      this.text.setSelectionRange(from, from + (lines[line - 1] || "").length);
-    }
-
-    // A new line begins where the last one did, and one step further after a colon.
-    key(event) {
-      if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
-      event.preventDefault();
-      if (event.ctrlKey || event.metaKey) { this.play(); return; }
-      const { value, selectionStart, selectionEnd } = this.text;
-      const line = value.slice(0, selectionStart).split("\n").pop();
-      const margin = /^\s*/.exec(line)[0] + (/:\s*$/.test(line) ? "    " : "");
-      this.text.setRangeText(`\n${margin}`, selectionStart, selectionEnd, "end");
-    }
+    select(line) { this.text.goToLine(line); }
   }
 
   // The file and the name of each function whose code the page shows, the nearest to the figure first.

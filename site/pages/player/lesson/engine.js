@@ -1,0 +1,34 @@
+// The workbench's side of the grader (grader.js): it starts Python, and shows how far loading and grading are.
+(function (lab) {
+  "use strict";
+
+  const { make, fill } = lab.lesson;
+
+  class Engine {
+    constructor(bench) {
+      Object.assign(this, { bench, grader: new lab.Grader(bench.lesson.name), foreign: Boolean(bench.work.linked) });
+      addEventListener("python-progress", ({ detail: { loaded, total } }) => {
+        if (this.started) return;
+        if (loaded < total) this.say(lab.tr("Loading Python: {percent}%", { percent: Math.floor(100 * loaded / total) }), loaded / total);
+        else this.say(lab.tr("Starting Python …"));
+      });
+      this.say(lab.tr("Starting Python …"));
+      this.grader.start().then(() => { this.started = true; }, (error) => error.name === "AbortError" || bench.tell(error.message))
+        .then(() => bench.running || this.say(null));
+    }
+
+    say(words, value) { fill(this.bench.state, words && [make("progress", { value, "aria-label": words }), words]); }
+
+    async grade(files, only) {
+      const tell = ({ done, total }) => this.say(lab.tr("Test {number} of {count}", { number: Math.min(done + 1, total), count: total }), done / total);
+      if (this.started) this.say(lab.tr("Grading …"));
+      try { return await this.grader.grade(files, { only, tell, foreign: this.foreign }); } finally { this.say(null); }
+    }
+
+    board(name, question) {
+      return this.grader.call(`consensus_lab.site.browser.lesson_boards:${name}`, { files: this.bench.files, ...question }, { foreign: this.foreign });
+    }
+  }
+
+  lab.lesson.Engine = Engine;
+})(window.ConsensusLab);

@@ -1,0 +1,44 @@
+// "Do it here": while the address ends in #do, the workbench takes the place of a lesson's page. Its scripts are loaded
+// only then. #do&code=... has code in it (see share.js).
+(function (lab) {
+  "use strict";
+
+  const PARTS = ["parts", "work", "engine", "task", "clicks", "verdict", "files", "versions", "share", "layout", "workbench"];
+  let opened = null, openedWith = null;
+  lab.lesson = {};
+
+  async function open(name, code) {
+    const scripts = ["../laboratory/editor.js", ...(lab.Grader ? [] : ["grader.js"]), ...PARTS.map((part) => `lesson/${part}.js`)];
+    const [lesson] = await Promise.all([lab.fetchStory(name, `work/${name}.js`), ...scripts.map(lab.loadScript)]);
+    const linked = code ? await lab.lesson.agreedCode(code) : null;
+    if (code && !linked) { history.replaceState(null, "", "#do"); openedWith = ""; }
+    return new lab.lesson.Workbench(lesson, linked);
+  }
+
+  async function follow(button) {
+    const [wanted, code = ""] = /^#do(?:&code=(.*))?$/.exec(location.hash) ?? [];
+    if (!wanted) {
+      if (!document.body.classList.contains("working")) return;
+      document.body.classList.remove("working");
+      return button.focus();
+    }
+    if (opened && code !== openedWith) return location.reload(); // a stranger's code shares nothing with one's own
+    try {
+      openedWith = code;
+      const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code));
+      document.body.classList.add("working");
+      await bench.appear();
+    } catch (error) {
+      opened = null;
+      Object.assign(button.nextElementSibling, { role: "alert", textContent: lab.tr("The editor cannot be opened: {reason}", { reason: error.message }) });
+    }
+  }
+
+  addEventListener("DOMContentLoaded", () => {
+    const button = document.querySelector("button[data-lesson]");
+    if (!button) return;
+    button.addEventListener("click", () => { if (location.hash === "#do") follow(button); else location.hash = "do"; });
+    addEventListener("hashchange", () => follow(button));
+    follow(button);
+  });
+})(window.ConsensusLab = window.ConsensusLab || {});

@@ -1,0 +1,133 @@
+// Download and Open, the export of all progress, and the changes to a file that Python makes. A single file and the export
+// need no Python, so work can be rescued even if Python does not start.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, dialog, Work } = lab.lesson, FORMAT = "consensus-lab-progress", MOST_BYTES = 40e6; // more than a browser stores
+
+  function save({ name, blob }) {
+    const href = URL.createObjectURL(new Blob([blob], { type: "application/octet-stream" }));
+    make("a", { href, download: name }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+  }
+
+  // A dialog whose buttons do something that takes a moment, and may fail with a sentence.
+  function offer(title, parts) {
+    const said = make("p.work-said", { role: "status" });
+    const doing = (act) => async () => {
+      fill(said, lab.tr("One moment …"));
+      try { await act(); shown.close(); } catch (error) { fill(said, make("strong.work-bad", error.message)); }
+    };
+    const shown = dialog(title, ...parts(doing), said);
+  }
+
+  function picker(className, label, attributes, doing, take) {
+    const input = make("input", { type: "file", hidden: "", ...attributes });
+    input.addEventListener("change", doing(() => take([...input.files]).finally(() => { input.value = ""; })));
+    return [button(className, label, () => input.click()), input];
+  }
+
+  function offerDownload(bench) {
+    const { work, engine } = bench, name = make("input", { autocomplete: "name", maxlength: 100, value: work.record.student });
+    const passed = bench.lesson.exercises.filter((each) => bench.markOf(each) === "passed").map((each) => each.name);
+    async function handIn() {
+      const student = name.value.trim();
+      if (!student) { name.focus(); throw new Error(lab.tr("Type your name first, so that your teacher knows whose file it is.")); }
+      work.change((record) => { record.student = student; });
+      save(await engine.grader.pack(bench.files, { student, passed }));
+    }
+    offer(lab.tr("Download"), (doing) => [
+      make("h3", lab.tr("To hand in")), make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), doing(handIn)),
+      make("h3", lab.tr("To keep, or to go on in a terminal")), make("p", lab.tr("The folder has your code, your progress, the handout and the tests. Open takes it back.")),
+      make("div.work-row", button("work-folder.work-plain", lab.tr("Download the folder as a zip"), doing(async () => save(await engine.grader.folder(bench.files, { passed, hints: work.record.hints })))),
+        button("work-single.work-quiet", lab.tr("Only {file}", { file: bench.file }), doing(() => save({ name: bench.file, blob: work.files[bench.file] }))))]);
+  }
+
+  function offerOpen(bench) {
+    async function take(chosen) {
+      const { files, hints } = await bench.engine.grader.open(chosen), used = bench.files;
+      // A copy of another lesson's file would hide later work on that lesson.
+      for (const name of Object.keys(files)) if (!(name in bench.work.files) && files[name] === used[name]) delete files[name];
+      bench.work.replace(files, "open");
+      bench.work.change((record) => { record.hints = { ...hints, ...record.hints }; });
+      bench.tell(lab.tr("The file is open, and your previous text is kept. Press Grade all to see its points."), bench.versionsButton());
+      await addAbsent(bench, []);
+    }
+    offer(lab.tr("Open"), (doing) => [
+      make("p", lab.tr("Open an exercise.py, a zip that you have downloaded or handed in, or the lesson's folder. Your present text is kept under Earlier versions.")),
+      make("div.work-row", picker("work-primary", lab.tr("Choose a file"), {}, doing, take), picker("work-plain", lab.tr("Choose a folder"), { webkitdirectory: "" }, doing, take))]);
+  }
+
+  function exportAll({ work }) {
+    const all = { format: FORMAT, version: lab.storage.VERSION, lessons: { ...lab.storage.all(), [work.name]: work.record }, pages: [...lab.course.done()] };
+    save({ name: `${FORMAT}.json`, blob: JSON.stringify(all) });
+  }
+
+  async function readExport(file) {
+    const { name } = file, bytes = new Uint8Array(await file.slice(0, MOST_BYTES).arrayBuffer());
+    let all;
+    try { all = JSON.parse(new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0]]).decode(bytes)); } catch { /* refused below */ }
+    if (all?.format === FORMAT && all.version > lab.storage.VERSION) throw new Error(lab.tr("{name} was exported by a newer version of the site.", { name }));
+    if (all?.format !== FORMAT || !all.lessons || !Object.values(all.lessons).every(lab.storage.isSound) || !Array.isArray(all.pages))
+      throw new Error(lab.tr("{name} is damaged, or was not made by Export all progress. Nothing was imported.", { name }));
+    return all;
+  }
+
+  function chooseExport(bench) {
+    async function take(chosen) {
+      const { lessons, pages } = await readExport(chosen[0]), unsaved = [];
+      const begun = Object.entries(lessons).filter(([, record]) => Object.keys(record.writes).length); // not those that were only looked at
+      for (const [name, theirs] of begun) {
+        const work = name === bench.work.name ? bench.work : new Work({ name, edition: theirs.edition, exercises: [], shipped: theirs.files["exercise.py"] });
+        work.change((record) => lab.lesson.mergeInto(record, theirs));
+        if (work.trouble) unsaved.push(name);
+      }
+      lab.course.tick(new Set([...lab.course.done(), ...pages]));
+      if (unsaved.length) throw new Error(lab.tr("This browser could not store {lessons}. Keep your exported file.", { lessons: unsaved.join(", ") }));
+      bench.tell(lab.tr("Lessons imported: {count}.", { count: begun.length }), bench.versionsButton());
+      await update(bench);
+    }
+    offer(lab.tr("Import progress"), (doing) => [
+      make("p", lab.tr("Choose a file that Export all progress has made. Where it replaces a text of yours, that text is kept under Earlier versions.")),
+      picker("work-primary", lab.tr("Choose a file"), { accept: ".json" }, doing, take)]);
+  }
+
+  // Python takes a moment. If the student has typed meanwhile, it is asked again with the new text.
+  async function rewrite({ work }, why, ask) {
+    for (;;) {
+      const before = work.files["exercise.py"], answer = await ask(before);
+      if (before !== work.files["exercise.py"]) continue;
+      if (answer.text !== before) work.replace({ ...work.files, "exercise.py": answer.text }, why);
+      return answer;
+    }
+  }
+
+  async function addAbsent(bench, known) {
+    const { lesson, work } = bench, isAbsent = ({ name }) => !known.includes(name) && !lab.classIn(work.files["exercise.py"], name);
+    if (lesson.project || !lesson.exercises.some(isAbsent)) return;
+    const { added } = await rewrite(bench, "update", (text) => bench.engine.grader.update(text, known));
+    if (added.length) bench.tell(lab.tr("The lesson has new exercises, which were added to your file: {names}.", { names: added.join(", ") }));
+  }
+
+  // Brings work that was stored for another edition of the lesson up to this one.
+  async function update(bench) {
+    const { lesson, work } = bench, known = lesson.exercises.map(({ name }) => name);
+    if (work.record.edition === lesson.edition) return;
+    await addAbsent(bench, work.record.known);
+    work.change((record) => {
+      if (!Object.keys(record.writes).length) record.files["exercise.py"] = lesson.shipped; // it was only looked at
+      const marks = Object.entries(record.marks).filter(([name]) => known.includes(name)).map(([name, mark]) => [name, { ...mark, stamp: null }]);
+      Object.assign(record, { edition: lesson.edition, known, marks: Object.fromEntries(marks) });
+    });
+  }
+
+  async function reset(bench) {
+    const { lesson, exercise } = bench;
+    await rewrite(bench, "reset", (text) => bench.engine.grader.reset(text, exercise.name));
+    bench.work.change((record) => { if (lesson.project) record.marks = {}; else delete record.marks[exercise.name]; });
+    bench.choose(exercise);
+    bench.tell(lab.tr("You can start again. Your previous text is kept."), bench.versionsButton());
+  }
+
+  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, update, reset };
+})(window.ConsensusLab);

@@ -1,0 +1,55 @@
+// The records of a student's work in this browser, one for each lesson. The keys contain the site's path, so two courses
+// on one host do not collide, and both languages of a course share them. in-the-browser.md describes the format.
+(function (lab) {
+  "use strict";
+
+  const VERSION = 1, PREFIX = `consensus-lab:${new URL("../../", document.currentScript.src).pathname}:lesson:`;
+
+  const isText = (value) => typeof value === "string";
+  const isMap = (value, fits) => value?.constructor === Object && Object.values(value).every(fits);
+  const isList = (value, fits) => Array.isArray(value) && value.every(fits);
+  const areFiles = (files) => isMap(files, isText) && "exercise.py" in files && Object.keys(files).every((name) => /^[\p{L}\d_]+\.py$/u.test(name));
+
+  function isSound(record) {
+    return record?.version === VERSION && areFiles(record.files) && isText(record.edition) && isList(record.known, isText)
+      && isMap(record.marks, (mark) => Number.isFinite(mark?.earned)) && isMap(record.hints, Number.isInteger)
+      && isMap(record.writes, Number.isInteger) && Number.isFinite(record.points)
+      && isList(record.earlier, (one) => areFiles(one?.files) && Number.isFinite(one.time) && isText(one.why));
+  }
+
+  // {record}, {} if there is none, or {trouble}: "forbidden", "newer" or "damaged".
+  function read(name) {
+    let raw, record;
+    try { raw = localStorage.getItem(PREFIX + name); } catch { return { trouble: "forbidden" }; }
+    if (raw === null) return {};
+    try { record = JSON.parse(raw); } catch { /* damaged */ }
+    return isSound(record) ? { record } : { trouble: record?.version > VERSION ? "newer" : "damaged", raw };
+  }
+
+  // Returns the trouble, "full" or "forbidden", or null.
+  function write(name, record) {
+    try {
+      localStorage.setItem(PREFIX + name, JSON.stringify(record));
+      return null;
+    } catch (error) { return error.name === "QuotaExceededError" ? "full" : "forbidden"; }
+  }
+
+  // All records that can be read, by the names of their lessons.
+  function all() {
+    let keys = [];
+    try { keys = Object.keys(localStorage).filter((key) => key.startsWith(PREFIX)).sort(); } catch { /* forbidden */ }
+    return Object.fromEntries(keys.map((key) => key.slice(PREFIX.length)).map((name) => [name, read(name).record]).filter(([, record]) => record));
+  }
+
+  const rounded = (points) => Math.round(points * 100) / 100;
+
+  // "80 of 100 points". Those of extra stages come on top, as on the command line.
+  function pointsIn({ marks, points }) {
+    const sum = (extra) => rounded(Object.values(marks).reduce((total, mark) => total + (Boolean(mark.extra) === extra ? mark.earned : 0), 0));
+    const values = { earned: sum(false), points, extra: sum(true) };
+    if (!points) return "";
+    return values.extra ? lab.tr("{earned} of {points} points, and {extra} extra", values) : lab.tr("{earned} of {points} points", values);
+  }
+
+  lab.storage = { VERSION, PREFIX, isSound, read, write, all, rounded, pointsIn };
+})(window.ConsensusLab = window.ConsensusLab || {});

@@ -1,0 +1,53 @@
+// The tab "Exercise": what to do, hints that open one at a time, and after passing the solution.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, built } = lab.lesson;
+
+  class Task {
+    constructor(bench) {
+      const { lesson, exercise } = bench, values = { number: lesson.exercises.indexOf(exercise) + 1, count: lesson.exercises.length };
+      const place = lesson.project ? lab.tr("Stage {number} of {count}", values) : lab.tr("Exercise {number} of {count}", values);
+      const words = exercise.task ? built(exercise.task) : make("p", lab.tr("The handout describes it."));
+      Object.assign(this, { bench, exercise, hints: make("div", { "aria-live": "polite" }), offers: make("div.work-row"), solution: make("div.work-solution", { tabindex: -1 }) });
+      this.clicks = exercise.kind === "code" ? null : new lab.lesson.Clicks(bench);
+      fill(bench.panels.task, make("p.work-aside", `${place} · ${exercise.name}`), make("h2", exercise.question),
+        exercise.kind === "prediction" ? [this.clicks.box, words] : [words, this.clicks?.box], this.hints, this.offers, this.solution);
+      bench.panels.task.scrollTop = 0;
+      this.show();
+    }
+
+    // The solution of a project is one for all stages, so it waits for all that a browser can grade.
+    get isSolved() {
+      const { bench } = this, needed = bench.lesson.project ? bench.required : [this.exercise];
+      return needed.every(({ name }) => bench.work.record.marks[name]?.passed);
+    }
+
+    show() {
+      const { name, hints } = this.exercise, count = this.bench.work.record.hints[name] ?? 0, state = `${count} ${this.isSolved}`;
+      this.clicks?.follow();
+      if (state === this.state) return;
+      this.state = state;
+      this.hints.append(...hints.slice(this.hints.children.length, count).map(({ title, html }) => make("div.work-hint", make("strong", title), built(html))));
+      const more = () => {
+        this.bench.work.change((record) => { record.hints[name] = count + 1; });
+        this.offers.scrollIntoView({ block: "nearest" });
+      };
+      fill(this.offers, count < hints.length && button("work-more.work-plain", lab.tr("Show hint {number} of {count}", { number: count + 1, count: hints.length }), more),
+        this.isSolved && this.solutionButton());
+    }
+
+    solutionButton() { return button("work-solve.work-plain", lab.tr("Show the solution"), () => this.bench.trying(() => this.solve())); }
+
+    async solve() {
+      const { name, project, exercises } = this.bench.lesson, all = await lab.fetchStory(`${name}.solutions`, `work/${name}.solutions.js`);
+      const html = all[(project ? exercises[0] : this.exercise).name];
+      fill(this.solution, make("h3", lab.tr("One solution")), html ? built(html) : make("p", lab.tr("This site has no solution of it. Ask your teacher.")));
+      this.bench.showTab("task");
+      this.solution.focus();
+      this.solution.scrollIntoView();
+    }
+  }
+
+  lab.lesson.Task = Task;
+})(window.ConsensusLab);

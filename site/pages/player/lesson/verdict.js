@@ -1,0 +1,80 @@
+// The verdict below the editor: passed, or one failure at a time, whose run is on the board.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, listing } = lab.lesson;
+
+  class Verdict {
+    constructor(bench) {
+      this.bench = bench;
+      this.box = make("div.work-verdict", { role: "status", tabindex: -1 });
+    }
+
+    clear() {
+      fill(this.box);
+      this.box.tabIndex = -1;
+      this.bench.editor.markLine(null);
+      this.bench.showBoard(null);
+    }
+
+    put(heading, beside, ...parts) {
+      fill(this.box, make("div.work-row", heading, make("span.work-old.work-aside", lab.tr("The code has changed since.")), beside), ...parts);
+      Object.assign(this.box, { tabIndex: 0, scrollTop: 0 });
+    }
+
+    none(error) {
+      this.files = this.bench.files;
+      if (error.name === "AbortError") this.put(make("h2", lab.tr("Stopped")));
+      else this.put(make("h2", lab.tr("Not graded")), null, make("p", error.message));
+    }
+
+    // `graded` are the exercises that were asked for. Among several, a failed extra stage is no failure.
+    show(report, files, graded) {
+      const { bench } = this, counted = graded.filter(({ extra }) => !extra || graded.length === 1);
+      const tests = report.tests.filter((test) => counted.some(({ name }) => name === test.exercise)), failed = report.failures.filter((test) => counted.some(({ name }) => name === test.exercise));
+      const sum = (values) => lab.storage.rounded(values.reduce((total, value) => total + value, 0));
+      const leftOut = counted.map(({ name }) => bench.work.record.worth?.[name]?.[1] ?? 0), installed = bench.needsInstalling(counted);
+      const points = lab.tr("{earned} of {points} points", { earned: sum(tests.map((test) => test.earned)), points: sum([...tests.map((test) => test.points), ...leftOut]) });
+      const first = failed.find((test) => test.written) ?? failed[0], about = graded.find(({ name }) => graded.length === 1 || name === first?.exercise);
+      if (about && about !== bench.exercise && first?.status !== "error") bench.choose(about);
+      Object.assign(this, { report, files, points, installed: installed && make("p.work-aside", installed) });
+      if (first) this.failure(failed.filter((test) => test.exercise === first.exercise && test.written === first.written), 0);
+      else if (!tests.length) this.put(make("h2", lab.tr("Not graded")), null, this.installed);
+      else this.success(tests);
+    }
+
+    success(tests) {
+      const { bench } = this, { exercises } = bench.lesson, open = bench.required.filter((each) => ["open", "failed"].includes(bench.markOf(each)));
+      const next = open.find((each) => exercises.indexOf(each) > exercises.indexOf(bench.exercise)) ?? open[0];
+      const changed = bench.required.some((each) => bench.markOf(each) === "changed");
+      const [label, act, words] = next ? [bench.lesson.project ? lab.tr("Next stage") : lab.tr("Next exercise"), () => { bench.choose(next); bench.panels.task.focus(); }]
+        : changed ? [lab.tr("Grade all"), () => bench.run(true), lab.tr("Some parts passed with an earlier version of your code, so grade all once more.")]
+          : [lab.tr("Download"), () => lab.lesson.files.offerDownload(bench), lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
+      const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
+      this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
+        remarks.map((remark) => make("p", remark)), this.installed, prints(this.report));
+    }
+
+    failure(failures, at) {
+      const { bench } = this, test = failures[at], isCurrent = lab.lesson.same(this.files, bench.files), line = isCurrent && test.written && test.file in bench.work.files && test.line;
+      const heading = test.status === "unjudged" ? make("h2", lab.tr("Not graded")) : test.status === "error" ? make("h2.work-bad", `✗ ${lab.tr("The file does not run")}`)
+        : test.written ? make("h2.work-bad", `✗ ${lab.tr("Not yet")} · ${this.points}`) : make("h2", lab.tr("Not written yet"));
+      const others = test.written && test.status === "fail" && failures.length > 1, place = { number: at + 1, count: failures.length };
+      const hasPassed = bench.work.record.earlier.some(({ exercise }) => exercise === test.exercise);
+      this.put(heading, [line && button("work-line.work-quiet", lab.tr("Go to line {line}", { line }), () => { bench.openFile(test.file); bench.editor.goToLine(line); }),
+        others && button("work-other.work-plain", `${lab.tr("Failure {number} of {count}", place)} ›`, () => this.failure(failures, (at + 1) % failures.length))],
+      make("p", test.sentence), prints(test), test.written && test.details && make("details", make("summary", lab.tr("Details")), listing(test.details)), this.installed,
+      hasPassed && button("work-passed.work-plain", lab.tr("See the last version that passed"), () => lab.lesson.versions(bench, test.exercise)));
+      bench.editor.markLine(bench.file === test.file && line);
+      const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
+      const run = test.run && test.written && !hasBoard ? bench.engine.grader.draw(test.run) : null;
+      const note = test.run?.own ? lab.tr("Your code ran here. Step back to see how it came to this.")
+        : lab.tr("Your code fails in this story, too, which is easier to follow than the case in the verdict. Step back to see how.");
+      bench.showBoard(run, lab.tr("Failing run"), note);
+    }
+  }
+
+  function prints(test) { return test.printed && make("details.work-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(test.printed)); }
+
+  lab.lesson.Verdict = Verdict;
+})(window.ConsensusLab);

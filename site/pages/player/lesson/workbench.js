@@ -1,0 +1,195 @@
+// The workbench of a lesson. All that it shows follows from the stored work (work.js), which may also change in another tab.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, keep, same } = lab.lesson, MAIN = "exercise.py";
+
+  function checksum(text) {
+    let sum = 0;
+    for (let at = 0; at < text.length; at += 1) sum = (Math.imul(sum, 16777619) ^ text.charCodeAt(at)) >>> 0;
+    return sum;
+  }
+
+  class Workbench {
+    file = MAIN;
+    running = false;
+
+    constructor(lesson, linked) {
+      const work = new lab.lesson.Work(lesson, linked);
+      Object.assign(this, { lesson, work, verdict: new lab.lesson.Verdict(this) });
+      document.body.append(this.box = lab.lesson.layOut(this));
+      work.addEventListener("conflict", () => this.tell(lab.tr("This file was changed in two tabs at once. The other text is kept."), this.versionsButton()));
+      work.addEventListener("damaged", () => this.tell(lab.tr("The stored work on this lesson is damaged. What is left of it is kept."), this.versionsButton()));
+      work.begin();
+      work.addEventListener("changed", () => this.show());
+      this.engine = new lab.lesson.Engine(this);
+      this.editor.open(work.files[MAIN]);
+      this.editor.addEventListener("edited", () => work.edit(this.file, this.editor.value));
+      this.editor.addEventListener("run", () => this.run());
+      addEventListener("beforeunload", (event) => work.unsaved && event.preventDefault());
+      document.addEventListener("keydown", (event) => {
+        if (!document.body.classList.contains("working")) return;
+        event.stopPropagation(); // for the theme, n opens the next page
+        if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.run();
+      });
+    }
+
+    async appear() {
+      await this.editor.ready;
+      this.title.focus();
+      if (this.exercise) return;
+      const { lesson, work } = this;
+      this.choose(lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
+      if (work.files[MAIN] === lesson.shipped) this.showTab("handout");
+      await this.trying(() => lab.lesson.files.update(this));
+    }
+
+    // -- what is known ---------------------------------------------------------------------------------------------------
+
+    // What is graded and handed in: a project may build on the student's files of other lessons.
+    get files() {
+      const used = (this.work.linked ? [] : this.lesson.uses).map((name) => {
+        const { record } = lab.storage.read(name), { [MAIN]: text, ...modules } = record?.files ?? {};
+        return Object.keys(record?.writes ?? {}).length ? { ...modules, [`lesson_${name}.py`]: text } : {};
+      });
+      return Object.assign({}, ...used, this.work.files);
+    }
+
+    get required() { return this.lesson.exercises.filter(({ name, extra }) => !extra && this.work.record.worth?.[name]?.[0] !== 0); }
+
+    // Tells whether the code of an exercise is still that which was graded. All stages of a project judge the same files.
+    stamp(name, files) {
+      const place = !this.lesson.project && lab.classIn(files[MAIN], name);
+      return checksum(place ? files[MAIN].slice(place.from, place.to) : Object.values(files).join("\0"));
+    }
+
+    markOf({ name }, files = this.files) {
+      const mark = this.work.record.marks[name];
+      if (!mark?.passed) return mark?.written ? "failed" : "open";
+      return mark.stamp === this.stamp(name, files) ? "passed" : "changed";
+    }
+
+    // -- what is shown ---------------------------------------------------------------------------------------------------
+
+    show() {
+      const { work, files } = this, words = { passed: lab.tr("Passed"), changed: lab.tr("Passed, but changed since"), failed: lab.tr("Not yet"), open: "" };
+      if (!(this.file in work.files)) this.editor.open(work.files[this.file = MAIN]);
+      this.editor.value = work.files[this.file];
+      fill(this.fileTabs, Object.keys(work.files).map((name) => button("work-tab", name, () => this.openFile(name), { "aria-pressed": String(name === this.file) })));
+      this.lesson.exercises.forEach((exercise, at) => {
+        const mark = this.steps[at].dataset.mark = this.markOf(exercise, files), title = `${at + 1}. ${exercise.question}${words[mark] && ` (${words[mark]})`}`;
+        const textContent = ["passed", "changed"].includes(mark) ? "✓" : at + 1;
+        Object.assign(this.steps[at], { textContent, title, ariaLabel: title, ariaCurrent: exercise === this.exercise ? "step" : null });
+      });
+      fill(this.points, lab.storage.pointsIn(work.record), make("small", this.needsInstalling(this.lesson.exercises)));
+      this.verdict.box.toggleAttribute("data-old", !same(this.verdict.files, files));
+      this.task?.show();
+      this.showSaving();
+    }
+
+    needsInstalling(exercises) {
+      const count = exercises.reduce((sum, { name }) => sum + (this.work.record.worth?.[name]?.[1] ?? 0), 0);
+      return count === 1 ? lab.tr("One point needs the installed program.") : count ? lab.tr("{count} points need the installed program.", { count }) : "";
+    }
+
+    showSaving() {
+      const state = this.work.linked ? "linked" : this.work.trouble;
+      if (state === this.saving) return; // a screen reader would repeat the warning at each key
+      const warning = {
+        full: lab.tr("Your work is not saved, because this browser's storage is full. Download it before you leave."),
+        forbidden: lab.tr("Your work is not saved, because this browser does not let the site store anything. Download it before you leave."),
+        newer: lab.tr("A newer version of the site has stored work on this lesson, so nothing is saved here. Load the page again."),
+        linked: lab.tr("This code came in a link. Nothing is saved here, and your own work stays as it is."),
+      }[this.saving = state];
+      fill(this.saved, state ? make("strong.work-bad", lab.tr("Not saved")) : lab.tr("Saved in this browser only"));
+      fill(this.warning, state && [make("span", warning), this.work.linked ? make("a.work-plain", { href: "#do" }, lab.tr("Go to my own work"))
+        : button("work-plain", lab.tr("Download"), () => lab.lesson.files.offerDownload(this))]);
+    }
+
+    showTab(shown) {
+      const leaves = Object.entries(this.panels).some(([name, panel]) => name !== shown && panel.contains(document.activeElement));
+      for (const [name, tab] of Object.entries(this.tabs)) {
+        Object.assign(tab, { ariaSelected: String(name === shown), tabIndex: name === shown ? 0 : -1 });
+        this.panels[name].hidden = name !== shown;
+      }
+      if (leaves) this.panels[shown].focus();
+    }
+
+    // `run` is the promise of a run, or null for no board. A board that comes late does not replace a newer one.
+    async showBoard(run, label, note) {
+      const { board } = this.panels, holder = make("div", make("p", lab.tr("Drawing the run …")));
+      Object.assign(this.tabs.board, { hidden: !run, textContent: label ?? "" });
+      if (run || !board.hidden) this.showTab(run ? "board" : "task");
+      fill(board, run && holder);
+      try {
+        const drawn = await run;
+        if (!holder.isConnected) return;
+        await lab.lesson.showRun(holder, drawn);
+        board.append(drawn.failure ? make("p.work-bad", drawn.failure) : make("p.work-aside", note));
+      } catch (error) { fill(holder, make("p", lab.tr("This run cannot be drawn: {reason}", { reason: error.message }))); }
+    }
+
+    tell(sentence, offer) { fill(this.notice, make("span", sentence), offer, button("work-quiet", lab.tr("Close"), () => { fill(this.notice); this.title.focus(); })); }
+
+    versionsButton() { return button("work-plain", lab.tr("Earlier versions"), () => lab.lesson.versions(this)); }
+
+    async trying(act) {
+      try { await act(); } catch (error) { this.tell(error.message); }
+    }
+
+    // -- what the student does -------------------------------------------------------------------------------------------
+
+    openFile(name) {
+      if (name !== this.file) this.editor.open(this.work.files[this.file = name]);
+      this.show();
+    }
+
+    choose(exercise) {
+      this.exercise = exercise;
+      this.task = new lab.lesson.Task(this);
+      this.work.change((record) => { record.at = exercise.name; });
+      this.verdict.clear();
+      this.showTab("task");
+      if (!this.lesson.project) this.editor.showClass(exercise.name);
+    }
+
+    play(target) { return this.showBoard(this.engine.board("play", { target }), lab.tr("Board"), lab.tr("Press Next to go through the run.")); }
+
+    async run(all = false) {
+      if (this.running) return;
+      const { files } = this, graded = all ? this.lesson.exercises : [this.exercise];
+      this.setRunning(true);
+      this.verdict.clear();
+      try {
+        const report = await this.engine.grade(files, all ? "" : this.exercise.name);
+        this.work.change((record) => this.remember(record, report, files));
+        this.verdict.show(report, files, graded);
+      } catch (error) {
+        this.verdict.none(error);
+      }
+      this.setRunning(false);
+      this.show();
+    }
+
+    setRunning(running) {
+      this.running = running;
+      this.runButton.textContent = running ? lab.tr("Stop") : lab.tr("Run");
+      this.allButton.ariaDisabled = String(running);
+    }
+
+    // As on the command line, an exercise that could not be judged keeps its old mark.
+    remember(record, report, files) {
+      for (const { name, extra } of this.lesson.exercises) {
+        const tests = report.tests.filter((test) => test.exercise === name), has = (...kinds) => tests.some(({ status }) => kinds.includes(status));
+        if (!tests.length || (has("unjudged") && !has("fail", "error"))) continue;
+        const { passed, earned } = report.exercises[name];
+        record.marks[name] = { passed, earned, extra, written: tests.some((test) => test.status !== "pass" && test.written), stamp: this.stamp(name, files) };
+        if (!passed) continue;
+        keep(record, { why: "passed", exercise: name, files: Object.fromEntries(Object.entries(files).filter(([file]) => file in record.files)) });
+        this.persisting ??= navigator.storage?.persist?.().catch(() => {});
+      }
+    }
+  }
+
+  lab.lesson.Workbench = Workbench;
+})(window.ConsensusLab);
