@@ -60,7 +60,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
         facts += facts_of(style.wording.of_results or _decisions, before, after)
     facts += _still_writing([step for _, step in shown], after, style)
     lost = [step.choice for _, step in shown if isinstance(step.choice, Drop)]
-    losses = [*_of_losses(lost, arrivals)]
+    losses = [*_of_losses(lost, arrivals, after)]
     needed = [each for each in (*facts, *losses) if each.weight > DETAIL]
     if len(lost) > 1 and told(needed) != told(needed, 2 * ROOM):
         losses = [fact("{count} messages are lost.", count=len(lost))]
@@ -140,12 +140,18 @@ def _of_silent_senders(arrivals: Sequence[Arrival], before: World) -> Iterator[F
                 yield step.fact("What comes from {senders} was sent before the crash.", DETAIL)
 
 
-def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival]) -> Iterator[Fact]:
-    arrived = {(each.sender, each.to, type(each.message)) for each in arrivals}
+def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival], after: World) -> Iterator[Fact]:
+    """The word "never" would be false if a message of the same kind takes the same link, in this round or later."""
+    others = {(each.sender, each.to, type(each.message)) for each in arrivals}
+    others |= {
+        (each.sender, each.to, type(each.message))
+        for each in after.network.flight
+        if after.machines[each.to].up and not after.network.is_cut((each.sender, each.to))
+    }
     for drop in lost:
         values = {"senders": drop.sender, "who": drop.to, "kind": type(drop.message).__name__}
-        if (drop.sender, drop.to, type(drop.message)) in arrived:
-            yield fact("Another {kind} message from {senders} never reaches {who}.", **values)
+        if (drop.sender, drop.to, type(drop.message)) in others:
+            yield fact("Not every {kind} message from {senders} reaches {who}.", **values)
         else:
             yield fact(
                 "The {kind} {senders:message|messages} from {senders} never {senders:reaches|reach} {who}.", **values

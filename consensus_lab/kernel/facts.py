@@ -24,10 +24,9 @@ DETAIL, USUAL, RESULT = range(3)
 ROOM = 146
 """So many columns of text fit on two lines of 78, wherever the words break."""
 PARTS = ("senders", "who", "what")
-NUMBERED = re.compile(r"[a-z]*[\d.]+")
 SUBJECT = re.compile(r"\{(senders|who)\} (?!的)")
-BARE_COORDINATOR = re.compile(r"(?:^|(?<=but )|(?<=yet )|(?<=and )|(?<=[^ -~] )|(?<=[^ -~]))coordinator\b")
-GAP_IN_CHINESE = re.compile(r"(?<=[。！？]) |(?<=[\u4e00-\u9fff]) (?=[\u4e00-\u9fff])")
+BARE_COORDINATOR = re.compile(r"(?:^|(?<=but )|(?<=of )|(?<=yet )|(?<=and )|(?<=[^ -~] )|(?<=[^ -~]))coordinator\b")
+GAP_IN_CHINESE = re.compile(r"(?<=[。！？]) |(?<=[\u4e00-\u9fff）]) (?=[\u4e00-\u9fff“])")
 
 
 class Fact(NamedTuple):
@@ -138,7 +137,7 @@ def _lists(kind: Fact, parts: list[tuple[str, ...]]) -> Iterator[list[tuple[str,
     """
     parts = [each for each in parts if each[0] != each[1]] or parts
     later = int(kind.words.find("{who}") > kind.words.find("{senders}"))
-    nodes = _in_order(list(dict.fromkeys(each[0] for each in parts)))
+    nodes = _in_order(dict.fromkeys(each[0] for each in parts))
     if set(parts) == {(*pair, parts[0][2]) for pair in permutations(nodes, 2)}:
         yield [(tr("each other"),) if part == later else nodes for part in (0, 1)] + [parts[0][2:]]
         return
@@ -154,10 +153,14 @@ def _lists(kind: Fact, parts: list[tuple[str, ...]]) -> Iterator[list[tuple[str,
         yield row
 
 
-def _in_order(names: list[str]) -> tuple[str, ...]:
-    """Names with numbers are sorted: a9, a10. Other words come before them, in the order in which they happened."""
-    numbered = {name: re.sub(r"\d+", lambda n: n[0].zfill(20), name) for name in names if NUMBERED.fullmatch(name)}
-    return tuple(sorted(names, key=lambda name: numbered.get(name, "")))
+def _in_order(names: Iterable[str]) -> tuple[str, ...]:
+    """By their last words, with a9 before a10. Words without a number come first."""
+
+    def place(name: str) -> tuple[bool, str]:
+        padded, numbers = re.subn(r"\d+", lambda number: number[0].zfill(20), name.rpartition(" ")[2])
+        return numbers > 0, padded
+
+    return tuple(sorted(names, key=place))
 
 
 class _Sentence(NamedTuple):

@@ -217,7 +217,7 @@ def unwritten(view: View, node: Address) -> tuple[Any, ...]:
 
 def not_on_disk(chip: Chip) -> Chip:
     """The same words for something that a crash can still undo. It has neither the colour nor the box of a result."""
-    return Chip(f"{PENCIL} {chip.text}", "amber", "plain" if chip.look == "plain" else "dashed")
+    return Chip(f"{PENCIL} {chip.text}", "amber", "plain" if chip.look == "plain" else "dashed", chip.joins)
 
 
 def _restored(view: View, address: Address) -> Process:

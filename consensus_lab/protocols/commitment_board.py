@@ -117,7 +117,7 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:asks|ask} {who} for the decision.")
             yield from _unaware(step)
             if not step.effects:
-                yield step.fact("{who} {who:does|do} not know the decision.", DETAIL)
+                yield step.fact("{who} {who:has|have} no decision to tell.", DETAIL)
     yield from _of_timers(step, m)
 
 

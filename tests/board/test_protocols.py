@@ -27,14 +27,14 @@ def test_a_value_is_chosen_on_the_board_before_any_process_knows_it():
 
 
 def test_the_board_says_where_the_quorums_meet_and_where_they_do_not():
-    assert boards_of("paxos/highest-wins")[1].note.text.endswith("meet in a2.")
+    assert boards_of("paxos/highest-wins")[1].note.text.startswith("a2 voted in 1.p2 and promised 2.p1")
     assert boards_of("paxos/quorums-that-do-not-meet")[1].note.text.endswith("do not meet.")
 
 
 def test_a_hole_is_shown_until_a_no_op_fills_it():
     boards, _ = boards_of("multi-paxos/hole")
     texts = [board.body.cells["s2", 2].text for board in boards if ("s2", 2) in board.body.cells]
-    assert list(dict.fromkeys(texts)) == ["hole", "no-op"]
+    assert list(dict.fromkeys(texts)) == ["hole", "✎ no-op", "no-op"]
 
 
 def test_the_caller_s_belief_differs_from_the_truth_after_a_lost_answer():

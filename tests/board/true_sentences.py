@@ -34,13 +34,12 @@ MESSAGES = {
 }
 """Verbs for a message of the subject that has arrived."""
 EFFECTS = {
-    r"commits?$": "Commit",
-    r"aborts?$": "Abort",
+    r"commits?$": "decides Commit",
+    r"aborts?$": "decides Abort",
     r"votes? for (\w+) in ballot (\S+)": r"Accept(ed)? \2 \1",
     r"votes? for \S+ in slot (\d+)": r"Accepted .* \1",
     r"proposes? (red|blue|green)$": r"Accept .* \1",
     r"begins ballot (\S+)": r"Prepare \1",
-    r"appl(?:y|ies) .*slot (\d+)": r"(Chosen|Installed) \1",
 }
 """Verbs for what the subject has sent or decided."""
 
@@ -71,7 +70,7 @@ class Listener:
             yield "it cannot be read aloud"
         yield from self.of_crashes(text)
         for sentence in re.split(r"[.;](?: |$)", re.sub(rf"\b[Tt]he ({self.node})( node)?", r"\1", text)):
-            if " never reach" in sentence:
+            if " never reach" in sentence or sentence.startswith("Not every "):
                 yield from self.of_loss(sentence)
             elif lost := re.fullmatch(r"(\d+) messages are lost", sentence):
                 if int(lost[1]) > sum(isinstance(each, Drop) for each in self.choices):
@@ -104,6 +103,8 @@ class Listener:
             return False
         if re.match("loses? what was not on disk", clause) and node not in self.losers():
             return False
+        if applies := re.match(r"appl(?:y|ies) .*slot (\d+)", clause):
+            return self.before.processes[node].applied < int(applies[1]) <= self.after.processes[node].applied
         takes_part = own or any(node in self.named(str(each)) for each in self.choices)
         return bool(takes_part) and all(value in self.known_to(node, own) for value in VALUE.findall(clause))
 
@@ -111,7 +112,7 @@ class Listener:
         """A decision that still waits for the disk is none."""
         yield from (each.message for each in step.asked if isinstance(each, Send))
         free = (each for each in (*step.asked, *step.freed) if each not in step.held)
-        yield from (each.value for each in free if isinstance(each, Decide))
+        yield from (f"decides {message_text(each.value)}" for each in free if isinstance(each, Decide))
 
     def known_to(self, node, own):
         """A node that has only been heard in this round stands for nothing but its messages."""
@@ -122,7 +123,7 @@ class Listener:
 
     def has_reached(self, node, clause, subject):
         links = {(each.sender, each.to) for each in self.arrived}
-        if heard := re.match(rf"(?:hears?|counts?|gets?) .*?(?:from|of) ({self.nodes})(?!')", clause):
+        if heard := re.match(rf"(?:hears?|counts?|gets?) (?!no).*?(?:from|of) ({self.nodes})(?!')", clause):
             return all((other, node) in links for other in self.named(heard[1]))
         verbs = r"(?:asks?|tells?|answers?|redirects?|sends?|(?:sends?|reports?|proposes?) .*? to)"
         if told := re.match(rf"{verbs} ({self.nodes}|each other)", clause):
@@ -133,7 +134,9 @@ class Listener:
 
     def of_loss(self, sentence):
         """Without a sender, the sentence says that no such message has arrived at all."""
-        found = re.fullmatch(rf"(The |Another )?(\w+).*?(?: from ({self.nodes}))? never reach(?:es)? (.*)", sentence)
+        found = re.fullmatch(
+            rf"(The |Not every )?(\w+).*?(?: from ({self.nodes}))?(?: never)? reach(?:es)? (.*)", sentence
+        )
         for to in self.named(found[4]):
             for sender in self.named(found[3]) or [None]:
                 fates = {
@@ -143,7 +146,7 @@ class Listener:
                     and (type(each.message).__name__, each.to) == (found[2], to)
                     and sender in (None, each.sender)
                 }
-                if fates != ({Drop, Deliver} if found[1] == "Another " else {Drop}):
+                if Drop not in fates or (Deliver in fates and found[1] != "Not every "):
                     yield f"it is not true that {found[2]} from {sender or 'anybody'} never reaches {to}"
 
     def losers(self):

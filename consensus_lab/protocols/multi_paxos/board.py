@@ -19,14 +19,14 @@ from consensus_lab.kernel.picture import (
 )
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
-from consensus_lab.protocols.multi_paxos.messages import Accept, Command, Returned, State, in_short
+from consensus_lab.protocols.multi_paxos.messages import Command, Returned, State, in_short
 from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say
 
 __all__ = ["WORDING", "board", "phase", "say"]
 
 MOST_SLOTS = 12
 RECENT = 200
-"""Only so many of the last records and decisions are read, so that a long run is drawn as fast as a short one."""
+"""Only so many of the last decisions are read, so that a long run is drawn as fast as a short one."""
 
 
 def board(view: View) -> Board:
@@ -37,7 +37,7 @@ def board(view: View) -> Board:
     mixed = {slot for slot in slots if len(_ballots(slot, [processes[me] for me in rows])) > 1}
     cells: dict[tuple[str, int], Chip] = {}
     for me in rows:
-        on_disk = [record for record in view.journal(me)[-RECENT:] if isinstance(record, Accept)]
+        on_disk = view.journal(me)[::-1]
         cells |= {(me, slot): chip for slot in slots if (chip := _cell(processes[me], slot, on_disk, mixed)).text}
     columns = {slot: _column(slot, [processes[me] for me in rows]) for slot in slots}
     badges = {me: _of_server(each) if me in rows else _of_client(view, me, each) for me, each in processes.items()}
@@ -71,10 +71,11 @@ def _last_slot(server: Any) -> int:
     return int(max(server.snapshot.slot, *server.votes, *server.decisions, 0))
 
 
-def _cell(server: Any, slot: int, on_disk: list[Accept], mixed: set[int]) -> Chip:
+def _cell(server: Any, slot: int, on_disk: tuple[Any, ...], mixed: set[int]) -> Chip:
     """In the `mixed` slots the votes have different ballots, so there each vote names its own."""
     if slot <= server.snapshot.slot:
-        return Chip(tr("snapshot"), "violet", "solid", joins=True)
+        chip = Chip(tr("snapshot"), "violet", "solid", joins=True)
+        return chip if server.snapshot in on_disk else not_on_disk(chip)
     if slot in server.decisions:
         return _command(server.decisions[slot], "solid")
     if vote := server.votes.get(slot):

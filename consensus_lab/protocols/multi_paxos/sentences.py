@@ -24,6 +24,8 @@ def phase(message: Any) -> str | None:
 
 def _of_step(step: Arrival) -> Iterator[Fact]:
     yield from (*_of_clients(step), *_of_phase_1(step), *_of_phase_2(step), *_of_heartbeats(step), *refusal(step))
+    if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
+        yield step.fact("{who} {who:is|are} still bound by a lease.")
 
 
 def _of_clients(step: Arrival) -> Iterator[Fact]:
@@ -57,13 +59,13 @@ def _of_phase_1(step: Arrival) -> Iterator[Fact]:
             if step.new.ballot != step.old.ballot:
                 yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
         case m.Prepare(ballot, first):
-            yield step.fact(
-                "{senders} asks {who} to promise ballot {ballot}, for all slots from {slot} on.",
-                ballot=brief(ballot),
-                slot=first,
-            )
+            yield step.fact("{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot))
+            if step.sends(m.Promise):
+                yield fact("Ballot {ballot} covers all slots from {slot} on.", DETAIL, ballot=brief(ballot), slot=first)
         case m.Promise(ballot, votes):
-            yield step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
+            yield step.fact(
+                "{senders} {senders:promises|promise} {what:ballot|the ballots} {what}.", what=brief(ballot)
+            )
             for vote in votes:
                 yield step.fact(
                     "{senders} {senders:reports|report} {what:a vote in slot|votes in slots} {what}.",
@@ -74,8 +76,6 @@ def _of_phase_1(step: Arrival) -> Iterator[Fact]:
             yield step.fact(
                 "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
             )
-    if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
-        yield step.fact("{who} {who:is|are} still bound by a lease.")
 
 
 def _of_phase_2(step: Arrival) -> Iterator[Fact]:

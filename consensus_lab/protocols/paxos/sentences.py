@@ -26,9 +26,11 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
 def _of_proposers(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case m.Propose(value) if step.sender == CLIENT:
-            yield step.fact("{what:A client asks|Clients ask} {who} for {what}.", what=brief(value))
+            yield step.fact("A client asks {who} for {value}.", value=brief(value))
             for answer in step.sends(m.Decided):
                 yield step.fact("{who} {who:answers|answer} that {value} is chosen.", value=brief(answer.message.value))
+            if not step.effects and step.new.value != value:
+                yield step.fact("{who} {who:is|are} still busy with {value}.", DETAIL, value=brief(step.new.value))
         case m.Propose(value):
             yield step.fact("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
         case m.Promise():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from consensus_lab.kernel import View
+from consensus_lab.kernel import Disconnected, View
 from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
@@ -105,6 +105,10 @@ def _of_store(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:commits|commit}, and {senders:its|their} locks are released.")
         case Rollback():
             yield step.fact("{senders} {senders:asks|ask} the store to roll back whatever is not committed.")
+        case Disconnected() if step.to == "store":
+            yield step.fact(
+                "The store has lost its connection to {senders}, and drops the drafts and locks of {senders}."
+            )
     if waits:
         yield step.fact("{senders} must wait for a lock.")
 

@@ -63,7 +63,7 @@ def phase(message: Any) -> str | None:
 def _of_step(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case Propose(value):
-            yield step.fact("{what:A client asks|Clients ask} {who} for {what}.", what=value)
+            yield step.fact("A client asks {who} for {value}.", value=value)
         case Accept(_, value) if step.message in step.new.votes:
             yield step.fact("{who} {who:accepts|accept} {value}.", value=value)
         case Accept(_, value):
