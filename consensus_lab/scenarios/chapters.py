@@ -35,6 +35,13 @@ KEY_STORIES = (
     *("zookeeper/cut-and-expired", "zookeeper/watch-fires-once", "zookeeper/exclusive-lock", "zookeeper/holder-paused"),
 )
 """The few of each chapter that a lecture needs."""
+PAIRS = (
+    {"zookeeper/herd-effect", "zookeeper/no-herd"},
+    {"zookeeper/holder-paused", "zookeeper/fencing"},
+    {"copies/partition-consistent", "copies/partition-available"},
+    {"paxos/highest-wins", "paxos/without-p2c"},
+)
+"""Stories that are best seen side by side."""
 TOPICS = {
     "2pc xa two phase atomic commit 二阶段提交 两阶段提交": "two-phase-commit",
     "3pc three phase nonblocking non-blocking 三阶段提交": "three-phase-commit",
@@ -67,7 +74,7 @@ TOPICS = {
     "idempotent exactly once duplicate 幂等": "multi-paxos/retransmitted-request zookeeper/lost-answer",
     "dirty read 脏读": "transactions/read-uncommitted",
     "phantom 幻读": "transactions/repeatable-read",
-    "thundering herd 羊群效应 惊群": "zookeeper/herd-effect zookeeper/exclusive-lock",
+    "thundering herd 羊群效应 惊群": "zookeeper/herd-effect zookeeper/no-herd",
     "mutex distributed lock 分布式锁": "zookeeper/exclusive-lock zookeeper/shared-lock",
     "gc pause fencing token zombie": "zookeeper/holder-paused zookeeper/fencing",
     "cas optimistic locking 乐观锁": "zookeeper/versions",

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from consensus_lab.grading.difference_from_library import with_library_classes
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.chapters import PAIRS
 from consensus_lab.scenarios.contrast import PLAYERS, Player, load_contrast, shipped
 from consensus_lab.scenarios.contrast.script import Performance
 from consensus_lab.scenarios.script_runner import switched_on
@@ -64,23 +65,28 @@ def partners(session: Session) -> Iterator[tuple[str, object]]:
     twins, siblings = _stories_like(session)
     yield from twins
     if any(player.name == session.start.cast.protocol for player in PLAYERS):
-        for name in shipped():
-            script = load_contrast(name)
-            for player in PLAYERS:
-                if player.name != session.start.cast.protocol:
-                    yield f"{player.name}: {translated(script.title)}", (player, name)
+        mine, titles = session.start.cast.protocol, {name: load_contrast(name).title for name in shipped()}
+        for player in sorted(PLAYERS, key=lambda player: {player.name, mine} not in PAIRED):
+            if player.name != mine:
+                yield from ((f"{player.name}: {translated(title)}", (player, name)) for name, title in titles.items())
     yield from siblings
 
 
 def _stories_like(session: Session) -> tuple[list[tuple[str, object]], list[tuple[str, object]]]:
-    """The stories of the same name in other protocols, which have the same fault; and the others of this protocol."""
+    """The stories with the same fault as this one, and the other stories of its protocol."""
     protocol, _, story = session.name.partition("/")
     others = [name for name in scenario_files() if name != session.name]
     twins = [name for name in others if name.endswith(f"/{story}") and {protocol, name.partition("/")[0]} in PAIRED]
-    return (
-        [(tr("the same story in {protocol}", protocol=name.partition("/")[0]), name) for name in twins],
-        [(tr("the story “{title}”", title=title_of(name)), name) for name in others if name.startswith(f"{protocol}/")],
-    )
+    first: list[tuple[str, object]] = [
+        (tr("the same story in {protocol}", protocol=name.partition("/")[0]), name) for name in twins
+    ]
+    rest: list[tuple[str, object]] = []
+    for name in others:
+        if name.startswith(f"{protocol}/"):
+            (first if {name, session.name} in PAIRS else rest).append(
+                (tr("the story “{title}”", title=title_of(name)), name)
+            )
+    return first, rest
 
 
 def beside(session: Session, partner: object) -> Comparison:

@@ -53,7 +53,8 @@ class KeysInOrder(App[None]):
             await asyncio.sleep(0)
         if not isinstance(self.focused, Input):
             event = self._meant(event)
-        by_textual = isinstance(self.focused, Input) or event.key == "escape" or not self.app_focus
+        ends_zoom = event.key == "escape" and screen.maximized is not None
+        by_textual = isinstance(self.focused, Input) or ends_zoom or not self.app_focus
         bound = None if by_textual else self.active_bindings.get(event.key)
         if bound is None or not await self.run_action(bound.binding.action, bound.node):
             await super().on_event(event)

@@ -204,7 +204,11 @@ def _one_more(world: World, steps: Sequence[WorldStep]) -> Experiment:
     count = settings.get(word)
     add = Experiment(tr("add a proposer" if newcomer(cast) else "add a client"), "add")
     if not isinstance(count, int):
-        return add._replace(refusal=tr("No client can be added to this cast. Submit a request, or start anew."))
+        return add._replace(
+            refusal=tr(
+                "No client can be added here: its clients are not nodes of the picture, or their number is fixed."
+            )
+        )
     if count >= MOST or has_parts_for_two(cast) or settings.get("bare") or settings.get("caller"):
         return add._replace(refusal=tr("This board takes no more than {count} clients.", count=count))
     more = {word: str(count + 1)}

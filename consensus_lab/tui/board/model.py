@@ -172,12 +172,24 @@ class BoardModel:
 
     def end(self) -> None:
         """The last round that is known. From there a branch goes on until it is calm, or violates an invariant."""
-        for _ in range(AHEAD if self.at == self.deck.last and not self.in_the_story else 0):
-            if not self.play_on() or [one.opener for one in self.deck.rounds[-2:]] == ["idle"] * 2:
-                return
+        if self.at == self.deck.last and not self.in_the_story:
+            self._until_calm()
+            return
         while self.in_the_story and self.session.load(AT_ONCE):
             pass
         self.go(self.deck.last)
+
+    def _until_calm(self) -> None:
+        """Two idle rounds show that it is calm. They are dropped again, so that the last event stays in sight."""
+        first, branch = self.at, self.session.branch
+        while self.at < first + AHEAD and self.play_on():
+            if [one.opener for one in self.deck.rounds[-2:]] == ["idle"] * 2:
+                if self.at - 2 > first:
+                    branch.seen = self.deck.cursor_of(self.at - 2)
+                    del branch.steps[branch.seen :]
+                    self._begin(branch, branch.seen)
+                    self._show(self.deck.last)
+                return
 
     def play_on(self) -> bool:
         """One round on. False if there is none, or if it has a question or a new violation for the viewer to see."""

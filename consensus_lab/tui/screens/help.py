@@ -31,7 +31,6 @@ SIGNS = (
     ("•", "changed by the last step"),
     ("■ □", "a record on disk; one that a crash would still lose"),
 )
-BOARD_SIGNS = ()
 Signs = Sequence[tuple[str | Text, str]]
 
 

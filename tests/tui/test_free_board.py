@@ -1,0 +1,201 @@
+"""The free board on the screen: what-if menus, typed lines, running by itself, saving, and keys of other layouts."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from textual import events
+
+from consensus_lab.cli import play, run
+from consensus_lab.scenarios.catalogue import make_cast, protocols, scenario_files, settings_of
+from consensus_lab.scenarios.chapters import KEY_STORIES, PAIRS, TOPICS, chapters
+from consensus_lab.scenarios.free.experiments import typed
+from consensus_lab.sim import Crash
+from consensus_lab.tui.board.compare import TwoBoards
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.board.page import page
+from consensus_lab.tui.board.start import Contents
+from consensus_lab.tui.board.what_if import MENUS, settings
+from consensus_lab.tui.comparison import beside, partners
+from consensus_lab.tui.opening import free_session, load_again, open_session
+from consensus_lab.tui.saving import save_as_text
+from consensus_lab.tui.screens.catalogue import catalogue
+from tests.tui.screens import on_screen, running, scenario, screen_text
+from tests.tui.test_board_screen import SMALL, burst
+
+ROOT = Path(__file__).parents[2]
+
+
+@pytest.fixture(autouse=True)
+def in_own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def sentences(model):
+    return [model.deck.sentence(at) for at, one in enumerate(model.deck.rounds) if one.opener != "idle"]
+
+
+@pytest.mark.long
+@on_screen
+async def test_a_typed_value_is_chosen_and_q_saves_it_after_a_new_start():
+    async with running(open_session("paxos"), SMALL, view="board") as (app, pilot):
+        await burst(app, pilot, "s", "1", *"quiX", "backspace")
+        app.post_message(events.Paste("che\n"))
+        await burst(app, pilot, "enter", "end")
+        assert "knows quiche" in screen_text(app)
+        await burst(app, pilot, "n", "5", "q")
+        assert "a5" in app.rounds.world.machines
+        assert "not saved: 1" in screen_text(app)
+        await burst(app, pilot, "escape", "b", "down", "enter")
+        assert "knows quiche" in screen_text(app)
+        await burst(app, pilot, "q", "s")
+        assert app.return_code == 0
+    assert str(open_session("paxos-1.txt").steps[0].choice) == "submit p1 Propose(quiche)"
+
+
+@pytest.mark.long
+@on_screen
+async def test_a_late_vote_of_no_offers_to_go_back_and_the_story_stays():
+    async with running(scenario(), SMALL, view="board") as (app, pilot):
+        await burst(app, pilot, "end", "w", "2")
+        assert "p2 has voted already." in screen_text(app)
+        await burst(app, pilot, "1", "end")
+        assert "abort" in screen_text(app)
+        await burst(app, pilot, "ctrl+s", "escape", "end")
+        assert "abort" not in screen_text(app)
+        await burst(app, pilot, "q")
+        assert app.return_code == 0, "nothing is unsaved"
+
+
+@pytest.mark.long
+@on_screen
+async def test_it_runs_by_itself_waits_for_a_menu_and_stops_at_a_step_back(monkeypatch):
+    async with running(open_session("zookeeper:lock"), SMALL, view="board") as (app, pilot):
+        beats = []
+        monkeypatch.setattr(app.board, "set_interval", lambda seconds, tick: beats.append((seconds, tick)))
+        for keys, at in ((["a", "plus"], 2), (["w"], 2), (["2"], 4), (["left"], 3)):
+            await burst(app, pilot, *keys)
+            beats[-1][1]()
+            assert (app.rounds.at, beats[-1][0]) == (at, 1)
+        await burst(app, pilot, "e")
+        assert "c4" in screen_text(app)
+
+
+@pytest.mark.long
+@on_screen
+async def test_keys_work_with_caps_lock_and_another_layout_is_named(monkeypatch):
+    async with running(scenario(), SMALL, view="board") as (app, pilot):
+        warnings = []
+        monkeypatch.setattr(app, "notify", lambda text, **_: warnings.append(text))
+        await burst(app, pilot, "C", "1", "P", "2", "\N{CYRILLIC SMALL LETTER ES}", "中", "？", "end")
+        machines = app.rounds.world.machines
+        assert (machines["p1"].up, machines["p2"].paused) == (False, True)
+        assert ["Caps Lock" in warnings[0], "layout" in warnings[1], "input method" in warnings[2]] == [True] * 3
+        assert any("refused" in meaning for _, meaning in app.screen.signs)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("name", "text", "node", "victim"),
+    [
+        ("paxos/one-proposer", "pizza", "p2", "a1"),
+        ("zab/normal", "add 5", "n1", "n3"),
+        ("zookeeper", "ls /", "c1", "c2"),
+    ],
+)
+def test_a_saved_branch_and_a_reloaded_one_are_the_same_run(name, text, node, victim):
+    model = BoardModel(open_session(name))
+    session = model.session
+    session.polls.clear()
+    model.go(3)
+    model.try_out(typed(text, node, session.start, model.history(model.at)))
+    model.take(Crash(victim))
+    for _ in range(8):
+        model.forward()
+    assert sentences(BoardModel(open_session(str(save_as_text(session))))) == sentences(model)
+    assert [step.outcome for step in load_again(session).steps] == [step.outcome for step in session.steps]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("file", sorted((ROOT / "tests/cli/shapes").glob("[a-z]*.py")), ids=lambda file: file.stem)
+def test_a_users_protocol_has_a_free_board(file):
+    model = BoardModel(free_session(play.chosen_board(str(file), None, "", None)))
+    for _ in range(3):
+        model.forward()
+    for menu in (*MENUS.values(), settings):
+        assert "Free board" in page(model, menu(model), *SMALL).plain()
+    assert len(open_session(str(save_as_text(model.session))).steps) == len(model.session.steps)
+    assert model.at or model.session.notice.startswith("Nothing can happen")
+
+
+def test_a_script_is_told_of_default_requests_and_its_line_turns_them_off():
+    def output(cast):
+        Path("my.txt").write_text(f"title: t\nprotocol: paxos\n{cast}\nsubmit p1 Propose(red)\nrun 9", encoding="utf-8")
+        return CliRunner().invoke(run.command, ["my.txt"]).output
+
+    line = "cast: acceptors=5, requests=none"
+    assert f"'submit p2 Propose(blue)'. This line in the head turns them off: {line}" in output("cast: acceptors=5")
+    assert line in open_session("my.txt").notice
+    assert "blue" not in output(line)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("words", "first"),
+    [
+        ("2PC", "two-phase-commit/commits"),
+        ("3pc block", "three-phase-commit/coordinator-crashes-undecided"),
+        ("block", "two-phase-commit/coordinator-crashes-undecided"),
+        ("livelock", "paxos/duel"),
+        ("dueling", "paxos/duel"),
+        ("split brain", "three-phase-commit/partition-splits"),
+        ("脑裂", "three-phase-commit/partition-splits"),
+        ("fast leader", "election/three-servers-start"),
+        ("DIFF", "zab/four-ways"),
+        ("free zab", "zab"),
+    ],
+)
+def test_a_teachers_words_find_the_story(words, first):
+    assert catalogue("").matches(words)[0][1] == first
+
+
+def test_the_tables_name_real_stories_and_each_chapter_has_a_few_marks():
+    assert {*KEY_STORIES, *" ".join(TOPICS.values()).split()}.union(*PAIRS) <= {*scenario_files(), *protocols()}
+    assert all(3 <= len({*names} & {*KEY_STORIES}) <= 4 for names in chapters().values())
+
+
+@pytest.mark.long
+def test_end_goes_on_to_the_last_event_of_a_free_board():
+    model = BoardModel(free_session(play.chosen_board("zab", 5, "", None)))
+    model.end()
+    assert model.world.processes["n5"].leads
+    assert model.deck.rounds[model.at].opener != "idle"
+    model.forward()
+    assert model.deck.rounds[model.at].opener == "idle"
+
+
+def test_digits_choose_a_story_by_its_number():
+    contents = Contents("paxos/duel")
+    for digit, number in zip("127", (1, 12, 7), strict=True):
+        contents.type_digit(digit)
+        assert contents.chosen == chapters()["Paxos"][number - 1]
+
+
+@pytest.mark.long
+def test_the_key_line_keeps_the_faults_and_side_by_side_names_its_fault():
+    for name in ("zab", "zookeeper"):
+        assert "P split  s submit  w what if" in page(BoardModel(open_session(name)), None, *SMALL).plain()
+    session = scenario("coordinator-crashes-undecided")
+    same, _, crash, *_ = (partner for _, partner in partners(session))
+    assert beside(session, same).right.name == "three-phase-commit/coordinator-crashes-undecided"
+    assert "The leader crashes when" in TwoBoards(beside(session, crash)).sheet(*SMALL).plain()
+
+
+@pytest.mark.parametrize("folder", ["pages", "zh"])
+def test_the_manual_lists_the_parameters_of_every_cast(folder):
+    lines = (ROOT / "site" / folder / "scenario-files.md").read_text(encoding="utf-8").splitlines()
+    for name in protocols():
+        row = next(line for line in lines if line.startswith(f"| `{name}` |"))
+        assert [word for word in settings_of(make_cast(name, ())) if f"`{word}" not in row] == []
