@@ -44,6 +44,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/dial.js
   - player/steps.js
   - player/python.js
+  - player/grader.js
   - player/menu.js
   - player/question.js
   - player/code.js

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import webbrowser
 from contextlib import suppress
+from pathlib import Path
 
 import click
 
@@ -32,10 +33,10 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     The site is built at the first start, and again when the package or a lesson has changed. That needs the extra
     'site'. To run Python in the pages, the first build also needs npm and a network.
     """
-    from consensus_lab.grading.lessons import find_lesson  # imported here: the build itself lists all commands
+    from consensus_lab.site.handouts import own_lessons  # imported here: the build itself lists all commands
     from consensus_lab.site.publishing.local import SiteServer, build_if_needed, folder_for
 
-    own = [find_lesson(name) for name in lessons]
+    own = own_lessons(map(Path, lessons))
     folder, edition = folder_for(own), "" if wanted() == ENGLISH else f"{wanted()}/"
     with SiteServer(folder, port) as server:  # first, so that nobody waits for a build to hear that the port is taken
         building = f"Building the site in {folder}. This takes a few minutes; later starts are quick."

@@ -9,6 +9,7 @@ from pathlib import Path
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.build import build
+from consensus_lab.site.handouts import own_lessons
 from consensus_lab.site.publishing.repository import known_address
 from consensus_lab.site.settings import Addresses
 
@@ -18,7 +19,7 @@ def main(arguments: list[str]) -> int:
     asked = options().parse_args(arguments)
     try:
         addresses = Addresses(asked.url, asked.edit, asked.repository or known_address())
-        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=())
+        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=own_lessons(asked.lesson))
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -38,7 +39,7 @@ def options() -> argparse.ArgumentParser:
     edited = "where files are edited, such as https://example.org/consensus_lab/edit/main/"
     add("--edit", default="", metavar="ADDRESS", help=f"{edited}; each page then links to its source")
     add("--repository", default="", metavar="ADDRESS", help="for the install lines; by default where this came from")
-    add("--lesson", action="append", default=[], metavar="FOLDER", help="a lesson of your own; repeat for more")
+    add("--lesson", action="append", type=Path, default=[], metavar="FOLDER", help="a lesson of your own; repeatable")
     add("--whole", action="store_true", help="fail if the site lacks a part, such as Python for the browser")
     add("--only", nargs="+", default=(), metavar="PAGE", help="a quick preview of these pages, such as paxos")
     return parser

@@ -9,7 +9,7 @@ from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.kernel.extras import install_command
 from consensus_lab.site.edition import CHINESE, add_edition
 from consensus_lab.site.errors import BuildFailed
@@ -22,6 +22,8 @@ from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.publishing.repository import fill_in_address
 from consensus_lab.site.settings import ANYWHERE, Addresses
 from consensus_lab.site.sources import REPOSITORY, SOURCES
+from consensus_lab.site.workbench.data import write_lessons
+from consensus_lab.site.workbench.editor import add_editor
 
 MARK = ".consensus-lab-site"
 """A file in every folder that a build has filled: only such a folder is ever emptied again."""
@@ -46,20 +48,21 @@ def build(
         copy, new = Path(aside, "site"), Path(aside, "built")
         shutil.copytree(sources, copy)
         fill_in_address(copy, addresses.repository)
-        for file, text in handout_pages().items():
+        for file, text in handout_pages(own).items():
             (copy / "pages" / file).write_text(text, encoding="utf-8")
         blank_other_pages(copy / "pages", only)
         expand_pages(copy / "pages")
+        write_lessons(copy / "pages", own, only)
         (copy / "pages" / FOLDER).mkdir(exist_ok=True)
         (copy / "pages" / STYLE).write_text(style_sheet(), encoding="utf-8")
         config = copy / "mkdocs.yml"
         settings = addresses.configure(config.read_text(encoding="utf-8"))
-        config.write_text(with_menu(settings), encoding="utf-8")
+        config.write_text(with_menu(settings, own), encoding="utf-8")
         builds = {config: new}
         with ThreadPoolExecutor() as pool:
             english = pool.submit(mkdocs, config, new, not only)  # it runs while the Chinese boards are drawn
             if (copy / CHINESE).is_dir():
-                chinese = add_edition(copy, CHINESE, settings, sources, only)
+                chinese = add_edition(copy, CHINESE, settings, sources, only, own)
                 builds[chinese] = Path(aside) / CHINESE
                 mkdocs(chinese, builds[chinese], not only)
             english.result()
@@ -68,7 +71,7 @@ def build(
         if successor:
             for made in builds:
                 zensical(made, successor if made == config else successor / CHINESE)
-        lacking = [add_laboratory(new)]
+        lacking = [add_laboratory(new, (*lessons(), *own)), add_editor(new)]
         list_files(new)
         _replace(target, new)
     return [sentence for sentence in lacking if sentence]

@@ -8,10 +8,11 @@ from __future__ import annotations
 import json
 import re
 import shutil
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.catalogue import speaking, translations
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.site.figures import story
@@ -19,6 +20,7 @@ from consensus_lab.site.front_matter import with_entry
 from consensus_lab.site.generators import blank_other_pages
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.pages import expand_pages, stories_in
+from consensus_lab.site.workbench.data import write_lessons
 
 CHINESE = "zh"
 TERMS = "consensus_lab.site.terms"
@@ -28,7 +30,9 @@ SEPARATOR = r"[\s\u200b\u3000\-、。，．？！；：（）“”/]+"
 """Between the words of the search: the theme's signs for Chinese, and brackets, quotes, colon and slash."""
 
 
-def add_edition(copy: Path, code: str, config: str, sources: Path, only: Collection[str] = ()) -> Path:
+def add_edition(
+    copy: Path, code: str, config: str, sources: Path, only: Collection[str] = (), own: Sequence[Lesson] = ()
+) -> Path:
     """Write the pages of a language and their configuration into the copy of the site. Returns the configuration.
 
     `config` is the configuration of the English site, and `sources` has its pages as they were written. The stories of
@@ -38,7 +42,7 @@ def add_edition(copy: Path, code: str, config: str, sources: Path, only: Collect
 
     pages = copy / code
     with speaking(code):
-        for file, text in handout_pages().items():
+        for file, text in handout_pages(own).items():
             (pages / file).write_text(text, encoding="utf-8")
         for page in sorted((sources / "pages").glob("*.md")):
             if not (pages / page.name).exists():
@@ -51,7 +55,8 @@ def add_edition(copy: Path, code: str, config: str, sources: Path, only: Collect
         words = json.dumps(_words(code, stories_in(pages)), ensure_ascii=False, separators=(",", ":"))
         (pages / "words.js").write_text(f"window.ConsensusLab = {{words:{words}}};\n", encoding="utf-8")
         expand_pages(pages)
-        settings = configured(yaml.safe_load(with_menu(config)), code)
+        write_lessons(pages, own, only)
+        settings = configured(yaml.safe_load(with_menu(config, own)), code)
     index = copy / f"search.{code}.yml"
     if index.is_file():
         search = {"search": _search_for(yaml.safe_load(index.read_text(encoding="utf-8")), pages)}

@@ -26,6 +26,7 @@ from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files
 from consensus_lab.scenarios.chapters import CHAPTERS
+from consensus_lab.scenarios.free.boards import FREE_BOARDS
 from consensus_lab.scenarios.polls import read_poll
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import PROSE, header_of, read_beats
@@ -35,7 +36,7 @@ from consensus_lab.tui.board.keys import START_GROUPS
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import GROUPS
 from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
-from consensus_lab.tui.screens.help import BOARD_SIGNS, SIGNS
+from consensus_lab.tui.screens.help import SIGNS
 from consensus_lab.tui.screens.hide import VERBS
 from consensus_lab.tui.widgets.lanes import STATUS_SIGNS
 from consensus_lab.zookeeper.serve.explained.streams import WITHOUT_NUMBER
@@ -205,7 +206,9 @@ def _said(call: ast.Call, constants: dict[str, ast.expr]) -> Iterator[str]:
     """The sentences in one call. A variable has none: they are found where it gets its value."""
     match call:
         case ast.Call(
-            ast.Name("tr") | ast.Attribute(ast.Name("event" | "trial"), "tr" | "given" | "step" | "fail"), [said, *_]
+            ast.Name("tr" | "fact")
+            | ast.Attribute(ast.Name("event" | "step" | "trial"), "tr" | "fact" | "given" | "step" | "fail"),
+            [said, *_],
         ) | ast.Call(ast.Attribute(ast.Name("trial"), "require"), [_, said, *_]):
             match constants.get(said.id) if isinstance(said, ast.Name) else said:
                 case ast.Constant(str(text)):
@@ -281,7 +284,7 @@ def of_checker() -> Iterator[Sentence]:
 
 def of_player() -> Iterator[Sentence]:
     """What the figures of the site say: the texts that their scripts give to `lab.tr`."""
-    for path in sorted(PLAYER.glob("*.js")):
+    for path in sorted(PLAYER.rglob("*.js")):
         for text in SAID_IN_SCRIPTS.findall(path.read_text(encoding="utf-8")):
             yield Sentence(text, path.name)
 
@@ -291,7 +294,7 @@ def of_screen() -> Iterator[Sentence]:
     for group, keys in (*GROUPS.items(), *BOARD_GROUPS.items(), *START_GROUPS.items()):
         yield Sentence(group, "keys")
         yield from (Sentence(text, f"key {key.shown}") for key in keys for text in (key.word, key.does) if text)
-    yield from (Sentence(meaning, f"sign {sign}") for sign, meaning in (*SIGNS, *BOARD_SIGNS))
+    yield from (Sentence(meaning, f"sign {sign}") for sign, meaning in SIGNS)
     yield from (Sentence(title, "a chapter") for title in CHAPTERS.values())
     yield from (Sentence(word, "a group of possible steps") for word in STEP_GROUPS)
     yield from (Sentence(word, "a kind of event") for word in VERBS.values())
@@ -304,6 +307,7 @@ def of_screen() -> Iterator[Sentence]:
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
     yield from of_code("cli", "kernel", "sim", "scenarios")
+    yield from (Sentence(each.title, "a free board") for each in FREE_BOARDS.values())
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())
 
 
