@@ -12,10 +12,10 @@ def with_changes(old: Board, new: Board) -> Board:
         return new._replace(body=_grid(old.body, new.body))
     if isinstance(old.body, Tree) and isinstance(new.body, Tree):
         tree = _tree(old.body, new.body)
-        woken = len({watch.node for watch in tree.watches if watch.fires})
-        wakes = tr("{count} client is woken" if woken == 1 else "{count} clients are woken", count=woken)
-        note = Chip(" · ".join(filter(None, (wakes, new.note.text))), "amber")
-        return new._replace(body=tree, note=note if woken and new.note.tone != "red" else new.note)
+        count = sum(watch.fires for watch in tree.watches)
+        fired = tr("{count} watch fires" if count == 1 else "{count} watches fire", count=count)
+        note = Chip(" · ".join(filter(None, (fired, new.note.text))), "amber")
+        return new._replace(body=tree, note=note if count and new.note.tone != "red" else new.note)
     return new
 
 

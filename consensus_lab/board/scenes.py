@@ -21,8 +21,8 @@ from consensus_lab.sim.faults import Drop, Reset
 
 Split = tuple[int, tuple[tuple[Address, ...], ...]]
 """The number of steps before a partition, and its sides. Without sides it is the end of one."""
-FOREMOST = ("Agreement", "AC1", "ATOMIC", "SameLog", "ALONE", "ONE", "Durable", "Linearizable", "Validity", "Learned")
-"""What protocols promise their users. Other invariants are steps in their proofs, so they are named later."""
+FOREMOST = "Agreement AC1 ATOMIC SameLog ALONE ONE Durable Linearizable Validity Learned P2 P2a P2b"
+"""An alarm names first what protocols promise their users, and then the steps of the proofs, the last step first."""
 
 
 def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], is_sound: bool = False, timer: str = "") -> Scene:
@@ -99,7 +99,7 @@ def timer_in_words(scene: Scene) -> str:
 
 def _alarm(world: World) -> str:
     """The most important violated invariant in words, its witness, and at the end the names of all."""
-    rank = {name: place for place, name in enumerate(FOREMOST)}
+    rank = {name: place for place, name in enumerate(FOREMOST.split())}
     violations = sorted(world.violations(), key=lambda each: rank.get(each.invariant.name, len(rank)))
     if not violations:
         return ""

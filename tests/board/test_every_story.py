@@ -7,11 +7,13 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.board.legend import chips_of, explained, in_sight
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.kernel.display import key_values
-from consensus_lab.kernel.picture import Grid, Tree
+from consensus_lab.kernel.picture import PENCIL, Grid, Tree
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 
@@ -21,7 +23,10 @@ GOLDEN = Path(__file__).parent / "golden"
 STORIES = list(scenario_files())
 LINE = 78
 WORD = re.compile(r"[A-Za-z0-9_]+")
-OF_THE_RENDERER = "client more owner watches fires sends gets misses is lost The network split Cut"
+OF_THE_RENDERER = "client more owner watches fires sends gets misses is lost The network split Cut nodes"
+LINES = "─│┌┐└┘├┤┬┴┼╌╎╭╮╯╰▀▄▌▐▖▗▘▝→↔"
+TO_THE_RIGHT = str.maketrans("▲◁△", "▶▷▷")
+SPEAKS_FOR_ITSELF = "not a voter"
 
 
 @cache
@@ -60,9 +65,20 @@ def faults_of(slide):
     yield from (f"{words!r} is not in sight" for words in needed(slide.scene) if words not in text)
     body = slide.scene.board.body
     digits = " ".join(field.data.hex(" ") for field in getattr(body, "fields", ()))
-    known = set(WORD.findall(f"{slide._replace(frame=None)} {digits} {OF_THE_RENDERER}"))
+    known = set(WORD.findall(f"{slide._replace(frame=None)} {digits} {OF_THE_RENDERER} {in_sight(slide.scene)}"))
     picture = "\n".join(text.splitlines()[: drawing.words])
     yield from (f"{word!r} is no word" for word in WORD.findall(picture) if word not in known and not word.isdigit())
+    yield from (f"no legend explains {mark!r}" for mark in unexplained(slide, picture))
+
+
+def unexplained(slide, picture):
+    """The symbols of a picture that the help lacks, and the looks that the board's own legend lacks."""
+    signs = LINES + "".join(mark.sign for mark in explained(slide.frame))
+    yield from (sign for sign in set(picture.translate(TO_THE_RIGHT)) if "←" <= sign < "⺀" and sign not in signs)
+    looks = {chip.look for chip in slide.scene.board.legend}
+    for chip in chips_of(slide.scene) if looks else ():
+        if chip.look not in {*looks, "gone"} and not chip.text.startswith((PENCIL, tr(SPEAKS_FOR_ITSELF))):
+            yield chip
 
 
 def assert_good(story):

@@ -1,6 +1,7 @@
 """The renderer for terminals, on boards that no story has."""
 
 import re
+from itertools import combinations, permutations, product
 
 import pytest
 from hypothesis import given, settings
@@ -8,6 +9,7 @@ from hypothesis import strategies as st
 
 from consensus_lab.board.changes import with_changes
 from consensus_lab.board.deck import deck_of
+from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.text import width_of, wrapped
@@ -58,6 +60,49 @@ def test_fates_differ_without_colour():
     assert len({drawn(row_of("x"), arrows=(Arrow("n1", "n2", "Ping 1", "Ping", fate),)).plain() for fate in fates}) == 4
 
 
+@pytest.mark.parametrize("fate", ["arrived", "refused", "lost", "flying"])
+def test_an_arrow_ends_in_the_mark_that_the_legend_explains(fate):
+    mark, text = marks()[fate], drawn(row_of("x"), arrows=(Arrow("n1", "n2", "Ping", "Ping", fate),)).plain()
+    assert f"{mark.sign}│ n2" in text
+    assert f"{mark.sign} {mark.word}" in text
+    assert set(text) & set("▶▷✗⊘") == {mark.sign[-1]}
+
+
+def read_arrows(drawing):
+    """Who seems to send to whom, for a reader who follows the lines."""
+    lines, buses, found = drawing.plain().splitlines(), {}, set()
+    for spot in (spot for spot in drawing.spots if spot.what in NODES):
+        for line in (line[: spot.x] for line in lines[spot.y : spot.y + spot.height]):
+            if joint := re.search("[╭├╰]", line):
+                buses.setdefault(joint.start(), ([], []))[line.endswith("▶")].append(spot.what)
+            else:
+                found |= {(sender, spot.what) for sender in re.findall(r"n\d", line)}
+    return found | {pair for ends in buses.values() for pair in product(*ends)}
+
+
+@pytest.mark.parametrize("height", [24, 14])
+def test_the_lines_show_exactly_the_messages_that_were_sent(height):
+    for pairs in (pairs for count in range(1, 7) for pairs in combinations(permutations(NODES, 2), count)):
+        arrows = tuple(Arrow(sender, to, f"Vote {sender[1]}", "Vote", "arrived") for sender, to in pairs)
+        drawing = drawn(row_of("x"), height=height, arrows=arrows)
+        assert read_arrows(drawing) == set(pairs), drawing.plain()
+        assert height < 24 or all(arrow.label in drawing.plain() for arrow in arrows)
+
+
+def test_a_large_tree_shows_what_has_changed_and_counts_the_rest():
+    items = {("a", f"{n:02}"): Item(Chip(f"node{n}", look="hollow", new=n == 39)) for n in range(40)}
+    drawing = drawn(Tree({("a",): Item(Chip("/a")), **items}))
+    text = drawing.plain()
+    assert len(drawing.lines) == 24
+    assert all(words in text for words in ("/a", "node39", f"and {40 - text.count('node')} more"))
+
+
+def test_values_that_would_fill_the_window_with_footnotes_are_shortened():
+    drawing = drawn(row_of(*(f"first{'x' * 200}last{number}" for number in range(9))))
+    assert len(drawing.lines) == 24
+    assert re.search("firstx+…x+last8", drawing.plain())
+
+
 def test_a_click_on_a_name_means_its_node():
     drawing = drawn(row_of("x"))
     lines = drawing.plain().splitlines()
@@ -71,7 +116,7 @@ def test_a_deleted_item_stays_for_a_round_and_its_watch_fires():
     watches = (Watch("n1", ("a", "b")), Watch("n2", ("a",)))
     board = with_changes(Board({}, Tree(root | child, watches)), Board({}, Tree(root)))
     assert board.body.items["a", "b"].chip.look == "gone"
-    assert board.note.text == "2 clients are woken"
+    assert board.note.text == "2 watches fire"
 
 
 def test_a_watch_that_ends_with_its_session_does_not_fire():

@@ -43,7 +43,7 @@ def test_each_waiter_of_a_lock_watches_the_node_before_its_own():
 
 
 def test_the_herd_is_counted_and_can_be_compared_with_the_queue():
-    assert decisive("herd-effect").note.text.startswith("4 clients are woken")
+    assert decisive("herd-effect").note.text.startswith("4 watches fire")
     totals = [BOARDS["tree"](performed(story).end).note.text for story in ("herd-effect", "exclusive-lock")]
     assert totals == ["Events so far: 10", "Events so far: 2"]
 
@@ -149,7 +149,7 @@ def test_every_board_can_be_drawn_of_every_story(story):
 
 
 def test_the_cover_of_fencing_shows_the_refusal():
-    assert decisive("fencing").badges["store"].text == "✗ refuses: has token 1"
+    assert decisive("fencing").badges["store"].text == "⊘ has seen no. 1"
 
 
 def test_the_cover_of_the_lost_request_shows_it_lost_with_its_connection():

@@ -16,7 +16,7 @@ def export_deck(deck: Deck, first: int = 0) -> dict[str, Any]:
     """
     return {
         "first": first,
-        "rounds": [_round(slide, deck.cursor_of(slide.at)) for slide in slides_of(deck, first)],
+        "rounds": [export_round(slide, deck.cursor_of(slide.at)) for slide in slides_of(deck, first)],
         "round_of": [deck.round_of(cursor) for cursor in range(len(deck.steps) + 1)],
         "decisive": deck.decisive,
     }
@@ -31,7 +31,8 @@ def slides_of(deck: Deck, first: int = 0) -> list[Slide]:
     return [slide._replace(frame=whole) for slide in slides]
 
 
-def _round(slide: Slide, cursor: int) -> dict[str, Any]:
+def export_round(slide: Slide, cursor: int) -> dict[str, Any]:
+    """One round with its pictures."""
     return {
         "sentence": slide.sentence,
         "narration": slide.narration,

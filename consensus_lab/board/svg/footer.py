@@ -114,12 +114,13 @@ def keys_of(scene: Scene) -> tuple[Key, ...]:
     return (*keys, *((mark.word, name) for name, mark in in_sight(scene).items()))
 
 
-def _sample(mark: str, x: float, y: float) -> str:
+def draw_mark(mark: str, x: float, y: float) -> str:
+    """The sample of one of `board.legend.marks`."""
     way = Route((x, y), (x + SAMPLE / 2, y), (x + SAMPLE, y))
     if mark in REACHES:
         return shaft(way, mark, "ink")
-    if mark in ("writing", "paused"):
-        return write(block(marks()[mark].sign, 13), x + SAMPLE, y, "amber", 1)
+    if mark not in (*LINES, "cut", "new", "gone"):
+        return write(block(marks()[mark].sign, 13), x + SAMPLE, y, marks()[mark].tone, 1)
     if mark in LINES:
         return path(way.way, LINES[mark])
     return draw_cut(way) if mark == "cut" else corner_sign(x + SAMPLE - 6, y, mark == "gone")
@@ -135,7 +136,7 @@ def legend(keys: tuple[Key, ...], top: float, size: Size) -> tuple[str, float]:
             x, y, high = size.margin, y + high + 2, 0
         middle, high = y + line_height(size.least) / 2, max(high, words.height)
         if isinstance(sample, str):
-            parts.append(_sample(sample, x, middle))
+            parts.append(draw_mark(sample, x, middle))
         elif sample.look == "plain":
             parts.append(rectangle(Box(x + 6, middle - 3, x + 12, middle + 3), f"solid {sample.tone}", 3))
         else:

@@ -185,7 +185,8 @@ class TreePlan:
         self.bottom = max(self.branches.bottom + size.least * (self.branches.bottom < least + 80), least)
         seats = self._by_their_items(near, trees, x, size.margin)
         seats += in_column(far, size.width - size.margin - far_width / 2, size.margin, self.bottom)
-        self.stage = Stage(tuple(seats), Box(x - near_width / 2, size.margin, size.width - size.margin, self.bottom))
+        left = x - near_width / 2 - links * (not wide)  # an arrow must be able to pass a node
+        self.stage = Stage(tuple(seats), Box(left, size.margin, size.width - size.margin, self.bottom))
 
     def _by_their_items(self, seats: list[Seat], trees: Sequence[Tree], x: float, top: float) -> list[Seat]:
         """Each node as near as can be to the first item that it owns, so that few lines cross."""

@@ -100,7 +100,7 @@ def _buses(canvas: Canvas, gap: Gap, arrows: tuple[Arrow, ...], wording: Wording
     ends = []
     for place, (_, some) in enumerate(found):
         x = first + 2 * place
-        ends.append(dict(_ends(gap, x, some, taken)))
+        ends.append(dict(_ends(gap, x, some, taken, {arrow.to for arrow in arrows})))
         if any(end not in ends[-1] for arrow in some for end in arrow[:2]):
             return False
         canvas.bus(x, ends[-1].values(), _tone(some))
@@ -125,13 +125,16 @@ def _cells(one: int, other: int, y: int) -> Iterator[tuple[int, int]]:
     return ((x, y) for x in range(min(one, other), max(one, other) + 1))
 
 
-def _ends(gap: Gap, bus: int, arrows: Sequence[Arrow], taken: set[tuple[int, int]]) -> Iterator[tuple[Address, End]]:
-    """The end at each node that has a line which no other bus uses."""
+def _ends(
+    gap: Gap, bus: int, arrows: Sequence[Arrow], taken: set[tuple[int, int]], receivers: set[Address]
+) -> Iterator[tuple[Address, End]]:
+    """The end at each node that has a line which no other bus uses. What arrives gets the middle line."""
     for node in dict.fromkeys(end for arrow in arrows for end in arrow[:2]):
         own = [arrow for arrow in arrows if node in arrow[:2]]
         side = 0 if node in gap.at_right else 1 if node in gap.at_left else 2
         x, tip = (gap.right, gap.left, bus)[side], TIPS[own[0].fate][side] * (own[0].to == node)
-        if free := [y for y in gap.lines(node) or (gap.top + 1,) if taken.isdisjoint(_cells(bus, x, y))]:
+        lines = gap.lines(node)[node in receivers and not tip :] if side < 2 else (gap.top + 1,)
+        if free := [y for y in lines if taken.isdisjoint(_cells(bus, x, y))]:
             yield node, End(x, free[0], tip, _tone(own), all(arrow.fate in ("flying", "lost") for arrow in own))
 
 

@@ -142,6 +142,15 @@ def draw_grid(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
     tall = frozenset(node for node in nodes if (plan.outer if node in outer else plan.inner).size > 1)
     draw_arrows(canvas, Gap(left + plan.outer_width, heads - 1, top, outer, beside, tall), scene.arrows)
     _splits(canvas, scene, beside, heads, left + plan.width, plan.inner)
+    if (
+        outer
+        and beside
+        and scene.sides
+        and not any(outer.keys() & side and beside.keys() & side for side in scene.sides)
+    ):
+        x, reach = heads - 3, range(min(beside.values()) - 1, max(beside.values()) + plan.inner.size // 2 + 1)
+        for count, y in enumerate([y for y in reach if canvas.is_free(x - 1, y, 3)]):  # the split lies in the gap
+            canvas.put(x, y, "╎" if count else "✂", "red")
 
 
 def _in_sight(plan: Plan, place: int, left: int) -> Iterator[tuple[int, int]]:

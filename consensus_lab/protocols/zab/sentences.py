@@ -37,8 +37,20 @@ def say(event: Event) -> str | None:
     synchronized = {each.to for each in event.deliveries if isinstance(each.message, WAYS)}
     main = [each for each in event.deliveries if each.to not in synchronized or isinstance(each.message, WAYS)]
     facts = [each for delivery in main for each in _arrival(delivery, event)]
-    facts += results(event.before, event.after, event.deliveries)
+    is_choice = len({type(each.message) for each in main} & {*WAYS}) > 1  # then the ways are the point, not the epochs
+    facts += (election.results if is_choice else results)(event.before, event.after, event.deliveries)
+    facts += _answers(event)
     return told(facts or (each for delivery in main for each in _preparation(delivery, event))) or None
+
+
+def _answers(event: Event) -> Iterator[Fact]:
+    """What a read returns at once. An answer that still waits for the disk is not told."""
+    for step in event.steps:
+        if isinstance(step.message, m.ReadRequest) and not unwritten(event.after, step.to):
+            for sent in step.sends(m.Response):
+                yield step.fact(
+                    "{who} {who:answers|answer} from local data: {value}.", value=brief(sent.message.result)
+                )
 
 
 def is_writing(view: View, me: Address, kind: type) -> bool:

@@ -310,6 +310,9 @@ class Expire(Described):
     def arrival(self, sender: str, to: str) -> str:
         return tr("session {session} expires", session=self.session)
 
+    def on_clock(self) -> str:
+        return tr("the expiry of session {session}", session=self.session)
+
 
 @message
 class ServerTick(Described):

@@ -6,6 +6,7 @@ from itertools import combinations
 from typing import NamedTuple
 from xml.etree import ElementTree
 
+from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Scene, Slide
 from consensus_lab.board.svg import Size, svg
 from consensus_lab.board.svg.seats import guest_name
@@ -13,7 +14,7 @@ from consensus_lab.kernel.picture import Bytes, Grid, Tree
 
 SVG = "{http://www.w3.org/2000/svg}"
 WORD = re.compile(r"[A-Za-z0-9_]+")
-OF_THE_RENDERER = "more and client owner watches fires on its way lost refused partition cut"
+OF_THE_RENDERER = "more and client partition next timer"
 
 
 class Text(NamedTuple):
@@ -59,7 +60,7 @@ def faults_of(slide: Slide, size: Size) -> list[str]:
 
 def cut_words(slide: Slide, size: Size) -> set[str]:
     """Words of the picture that are no word of the scene."""
-    known = set(WORD.findall(f"{slide.scene!r} {OF_THE_RENDERER}"))
+    known = set(WORD.findall(f"{slide.scene!r} {OF_THE_RENDERER} {[mark.word for mark in marks().values()]}"))
     shown = {word for text in texts_of(ElementTree.fromstring(svg(slide, size))) for word in WORD.findall(text.words)}
     return {word for word in shown - known if not re.fullmatch(r"\d+|[0-9a-f]{2}", word)}
 

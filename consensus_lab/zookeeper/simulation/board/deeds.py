@@ -35,7 +35,9 @@ def deeds(calls: list[Call]) -> Iterator[str]:
         elif isinstance(group[0].request, Read) and group[0].error in ("", "NONODE"):
             yield _read(who, group)
         elif group[0].error:
-            yield tr("ZooKeeper refuses {who}, because {why}", who=who, why=reason(group[0].error))
+            is_orphan = group[0].error == "NONODE" and isinstance(group[0].request, m.Create)
+            why = tr("the parent node does not exist") if is_orphan else reason(group[0].error)
+            yield tr("ZooKeeper refuses {who}, because {why}", who=who, why=why)
         else:
             yield _done(who, group)
 

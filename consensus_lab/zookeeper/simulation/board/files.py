@@ -42,7 +42,11 @@ def files_board(view: View) -> Board:
             cells[rows[2], zxid] = Chip(f"snapshot.{saved:x}", "green", "solid", joins=True, fleeting=True)
     replayed = [zxid for zxid in columns if zxid > saved and (rows[1], zxid) in cells]
     brace = Brace(replayed[0], replayed[-1], tr("to replay")) if replayed else None
-    legend = (Chip(tr("not on disk yet"), "ink", "dashed"), Chip(tr("on disk"), "ink", "hollow"))
+    legend = (
+        Chip(tr("not on disk yet"), "ink", "dashed"),
+        Chip(tr("on disk"), "ink", "hollow"),
+        Chip(tr("a file"), "ink", "solid"),
+    )
     return Board({}, Grid(rows, columns, cells, brace), _note(view, written, saved), legend)
 
 

@@ -43,7 +43,9 @@ def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
     lives, path, granted = getattr(view.processes[name], "lives", 0), "", False
     prefix = f"{name}-{lives + 1}__" if lives else f"{name}__"
     words = [word for moment in past(view, name) for word in (moment.word, *moment.outcome.sent)]
-    for word in (*words, *(word for _, to, word in in_flight(view) if to == name)):
+    if has_node or getattr(view.processes[name], "state", None) is KeeperState.CONNECTED:  # else it never reads them
+        words += [word for _, to, word in in_flight(view) if to == name]
+    for word in words:
         match word:
             case GetChildren():
                 path, granted = word.path, False

@@ -48,8 +48,9 @@ def _on_disk(clients: tuple[Address, ...], nodes: tuple[str, ...], log: tuple[An
 
 
 def client_names(view: View) -> list[Address]:
-    """All clients, also those that are down."""
-    return [name for name, process in view.cast.processes.items() if isinstance(process, ZooKeeperClient)]
+    """All clients, also those that are down. One that is added later counts from then on."""
+    names = [name for name, process in view.cast.processes.items() if isinstance(process, ZooKeeperClient)]
+    return [name for name in names if getattr(view.processes.get(name), "life", "") is not None] or names
 
 
 def past(view: View, node: Address, most: int | None = RECENT) -> list[Moment]:
@@ -108,6 +109,11 @@ def now(world: Any) -> float:
 def is_running(world: Any, node: Address) -> bool:
     """Whether a node is neither down nor paused."""
     return bool(world.machines[node].running)
+
+
+def hears_server(world: Any, node: Address) -> bool:
+    """Whether what the server sends now will be read at once."""
+    return is_running(world, node) and not world.network.is_cut((SERVER, node))
 
 
 def timers(world: Any, node: Address) -> dict[Any, tuple[float, float]]:

@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.simulation.board.holders import holding
 from consensus_lab.zookeeper.simulation.board.reading import (
     RECENT,
     client_names,
+    hears_server,
     held_by,
     past,
     server_of,
@@ -128,12 +129,15 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
         if call.place >= first and call.answer is None:
             held = tr("Prep checks the write of {who}, which then waits in Sync for the disk", who=call.client)
             yield held if call.record else tr("the read of {who} waits in line", who=call.client)
+    for name in (each.to for each in event.deliveries if isinstance(each.message, m.Connect) and each.to != SERVER):
+        yield tr("a new client, {who}, asks for a session", who=name)
     arrived = {each.sender for each in event.deliveries if each.to == SERVER}
     asked = [each for each in event.deliveries if isinstance(each.message, REQUESTS) and each.to != SERVER]
     for name in in_order(each.to for each in asked if each.to not in arrived):
         own = [each.message for each in asked if each.to == name]
         several = tr("{who} makes {count} calls", who=name, count=len(own))
-        yield own[0].arrival(name, SERVER) if len(own) == 1 else several
+        closing = isinstance(own[0], m.CloseSession) and tr("{who} asks to close its session", who=name)
+        yield (closing or own[0].arrival(name, SERVER)) if len(own) == 1 else several
 
 
 def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
@@ -141,8 +145,11 @@ def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
         if isinstance(word, m.Auth | m.SetWatches):
             yield word.arrival(name, SERVER)
     sent, held = (each for moment in moments for each in moment.outcome.sent), waiting_for_disk(event.after)[1]
-    if woken := in_order(to for to, message in sent if isinstance(message, m.Event) and message not in held):
+    notified = {to for to, message in sent if isinstance(message, m.Event) and message not in held}
+    if woken := in_order(name for name in notified if hears_server(event.after, name)):
         yield tr("ZooKeeper wakes {who}", who=woken)
+    if deaf := in_order(notified - {*woken}):
+        yield tr("the event for {who} cannot arrive now", who=deaf)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):
         yield tr("the server takes a snapshot")
 
@@ -230,7 +237,9 @@ def _of_arrivals(event: Event) -> Iterator[str]:
 def _of_endings(event: Event) -> Iterator[str]:
     """The simulator tells every node of a crash, but clients have no connections with each other."""
     ended = [each for each in event.deliveries if isinstance(each.message, m.HungUp | Disconnected)]
-    if who := in_order(each.sender for each in ended if each.to == SERVER):
+    if who := in_order(each.sender for each in ended if each.to == SERVER and each.sender != STORE):
         yield tr("the server notices that the connection to {who} has ended, which ends no session", who=who)
+    if any(each.sender == STORE for each in ended):
+        yield tr("a connection to the store has ended")
     if who := in_order(each.to for each in ended if each.sender == SERVER and each.to != STORE):
         yield tr("{who} {who:notices|notice} that a connection has ended", who=who)

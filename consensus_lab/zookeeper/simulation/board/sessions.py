@@ -36,6 +36,8 @@ from consensus_lab.zookeeper.simulation.server_process import TIMEOUT
 
 STEP = TICK / 1000
 """The seconds of one column."""
+MOST_BELIEFS = 5
+"""With more clients than this, only the server's view of each has room."""
 
 
 class Bar(NamedTuple):
@@ -55,7 +57,7 @@ def sessions_board(view: View) -> Board:
         for row, bar in (
             (tr("{node} believes", node=name), _belief(view, name)),
             (tr("server's view of {node}", node=name), _at_server(view, name, ends)),
-        ):
+        )[sum(each.role == "client" for each in view.cast.processes.values()) > MOST_BELIEFS :]:
             rows.append(row)
             covered = range(max(first, _column(bar.start)), _column(bar.end - 0.001) + 1)
             cells |= {(row, key): bar.chip._replace(joins=True, fleeting=True) for key in covered}

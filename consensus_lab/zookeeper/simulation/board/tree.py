@@ -150,8 +150,8 @@ def _note(view: View, server: ServerView) -> Chip:
         return Chip(tr("{node} has lost the lock with its session, and does not know that.", node=name), "red")
     if len(server.nodes) > MOST_NODES:
         return Chip(tr("The first {count} of {all} nodes.", count=MOST_NODES, all=len(server.nodes)), "grey")
-    for name, _, word in in_flight(view):  # a fault now would not catch the holder inside of its critical section
-        if isinstance(word, Delete) and parent_of(word.path) in holding(view, name):
+    for name, _, word in in_flight(view):  # this pause has come too late to keep the lock
+        if isinstance(word, Delete) and not is_running(view, name) and parent_of(word.path) in holding(view, name):
             return Chip(tr("{node} has already sent the Delete of its node.", node=name), "grey")
     events = sum(moment.outcome.events for moment in past(view, SERVER, 1))
     return Chip(tr("Events so far: {count}", count=events), "grey") if events else Chip()

@@ -48,5 +48,9 @@ def reason(error: str) -> str:
         "BADVERSION": tr("the version has changed"),
         "NOAUTH": tr("the access rights forbid it"),
         "NOTEMPTY": tr("the node has children"),
+        "NOCHILDRENFOREPHEMERALS": tr("an ephemeral node cannot have children"),
+        "SESSIONEXPIRED": tr("the session has expired"),
+        "BADARGUMENTS": tr("the request is not valid"),
+        "INVALIDACL": tr("the access control list is not valid"),
     }
     return reasons.get(error, error)

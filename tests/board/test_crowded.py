@@ -1,0 +1,50 @@
+"""A free board with many nodes, long values and faults is still a whole picture at 80x24."""
+
+from random import Random
+
+import pytest
+
+from consensus_lab.board.branches import next_round
+from consensus_lab.board.deck import Deck, telling_of
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, size_of
+from consensus_lab.scenarios.free.typed import LONGEST_VALUE, receivers, request_of
+from consensus_lab.sim.faults import Crash, HealAll, Partition, Pause, Recover, Resume
+from tests.board.whole_picture import flaws
+
+TYPED = {
+    **dict.fromkeys(("paxos", "voting", "copies"), "{0}"),
+    "multi-paxos": "set {0} {0}",
+    "zab": "add 1000000",
+    "zookeeper": "create -e -s /{0}{0}{0} {0}",
+}
+
+
+def crowded(name, nodes, seed, rounds):
+    """Yields the deck after each round."""
+    dice, size = Random(seed), size_of(free_board(name).cast)
+    performance = free_board(name, size and min(nodes, size.most)).perform()
+    deck = Deck(performance.start, [], telling_of(performance).up_to(0))
+    for at in range(rounds):
+        deck.extend(next_round(deck))
+        yield deck
+        world = deck.world(deck.last)
+        node, everyone = dice.choice(world.cast.addresses), frozenset(world.cast.addresses)
+        choices = [kind(node) for kind in (Crash, Recover, Pause, Resume)]
+        choices += [HealAll(), Partition((everyone - {node}, frozenset({node})))]
+        if at % 5 < 4:
+            text = TYPED.get(name, "").format(f"v{at}".ljust(LONGEST_VALUE, "w"))
+            running = [each for each in receivers(world) if world.machines[each].running]
+            choices = [request_of(text, each, world, deck.steps) for each in running if text and at % 2]
+        if possible := [choice for choice in choices if world.refusal(choice) is None]:
+            deck.extend([world.step(dice.choice(possible))])
+
+
+@pytest.mark.long
+@pytest.mark.sample(every=5)
+@pytest.mark.parametrize("nodes", [5, 7, 9])
+@pytest.mark.parametrize("name", FREE_BOARDS)
+def test_every_round_is_whole_on_every_board(name, nodes, first_seed, amount):
+    for deck in crowded(name, nodes, first_seed, amount(12, soak=40)):
+        assert not flaws(deck.slide(deck.last)), deck.last
+    for board in deck.boards[1:]:
+        assert not flaws(deck.showing(board).slide(deck.last)), board

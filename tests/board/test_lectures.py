@@ -1,0 +1,91 @@
+"""The round that makes a lecture's point shows that point, in a terminal of 80x24 and in SVG."""
+
+import json
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+from consensus_lab.board.deck import Deck, Telling, deck_of
+from consensus_lab.board.legend import in_sight
+from consensus_lab.board.slide import Frame
+from consensus_lab.board.svg import svg
+from consensus_lab.board.terminal import draw
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.zookeeper.serve.recordings.following import Following
+
+pytestmark = pytest.mark.long
+
+
+@cache
+def deck(story):
+    return deck_of(load_scenario(story).perform())
+
+
+def screen(slide):
+    return draw(slide, 80, 24, keys="q").plain()
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "shown", "absent"),
+    [
+        ("paxos/highest-wins", 12, ["Promise 2.p1", "(1.p2 blue)"], "…"),
+        ("election/later-epoch-wins", 2, ["vote n2", "epoch 2,"], "…"),
+        ("election/longer-log-wins", 1, ["1.9)", "1.4)"], "…"),
+        ("election/finalize-wait", 2, ["◷ 200 ms"], "★"),
+        ("election/two-leaders", 6, ["vote n3"], "vote n1"),
+        ("election/late-joiner", 9, ["n3 leads a quorum: n2 and n3."], "n1, n2"),
+        ("zab/snapshot-that-cannot-be-cut", 2, ["✎ 3", "not on disk yet"], "enters"),
+        ("zab/session-expires", 9, ["closed"], "4000"),
+        ("zab/isolated-leader", 5, ["☆ old leader", "★ leader"], "looking"),
+        ("zookeeper/session-created", 1, ["✎ session lives"], "▐"),
+        ("zookeeper/storm", 1, ["✎ c1__lock__"], "★"),
+        ("zookeeper/come-and-gone", 5, ["not connected"], "‖"),
+        ("zookeeper/one-node-as-a-lock", 1, ["★ holds it"], "☆"),
+        ("zookeeper/shared-lock", 2, ["★ holds it"], "★ works"),
+        ("zookeeper/holder-paused", 3, ["‖ ★ holds it"], "☆"),
+        ("zookeeper/holder-paused", 7, ["☆ old holder", "★ holds it"], "Violated"),
+        ("zookeeper/holder-paused", 12, ["☆ old holder", "Write no. 0"], "★"),
+        ("zookeeper/herd-effect", 3, ["4 watches fire"], "★"),
+        ("zookeeper/no-herd", 3, ["1 watch fires", "waits for c2"], "★"),
+    ],
+)
+def test_the_point_is_in_the_picture(story, at, shown, absent):
+    slide = deck(story).slide(at)
+    drawing, vector = draw(slide, 80, 24, keys="q"), svg(slide)
+    picture = "\n".join(drawing.plain().splitlines()[: drawing.words])
+    assert [words for words in shown if words not in picture] == []
+    assert absent not in picture + slide.sentence
+    assert [word for words in shown for word in words.split() if word.strip(")") not in vector] == []
+    assert all(f">{mark.word}<" in vector for mark in in_sight(slide.scene).values())
+
+
+def test_an_alarm_says_the_main_promise_in_words_before_any_name():
+    story = deck("paxos/without-p2c")
+    words, _, names = story.scene(story.last).alarm.partition("[")
+    assert words.startswith('✗ Violated: "only a single value is chosen')
+    assert names == "Agreement, P2, P2a, P2b, P2c]"
+
+
+def test_both_renderers_show_the_next_timer():
+    slide = deck("election/finalize-wait").slide(2)
+    scene = replace(slide.scene, timer="FinalizeWait at n1")
+    slide = slide._replace(scene=scene, frame=Frame((scene,)))
+    assert all("next timer: FinalizeWait at n1" in text for text in (screen(slide), svg(slide)))
+
+
+def test_a_partition_of_real_servers_is_drawn_at_once_and_until_it_heals(tmp_path):
+    def record(number, *event):
+        (folder := tmp_path / f"server{number}").mkdir(exist_ok=True)
+        with (folder / "heard.jsonl").open("a") as file:
+            print(json.dumps(event), file=file)
+
+    for number in (1, 2, 3):
+        record(number, 1, "up", f"n{number}", ["n1", "n2", "n3"], [], 0, 0, "")
+    followed = Following(tmp_path)
+    live, seen = Deck(followed.start, followed.news(), Telling(splits=followed.splits)), []
+    for at, sides in enumerate(([], [[1, 2], [3]], []), 2):
+        record(1, at, "sides", sides)
+        live.extend(followed.news())
+        seen.append("n3 ✂" in screen(live.slide(live.last)))
+    assert seen == [False, True, False]
