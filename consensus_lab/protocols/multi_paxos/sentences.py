@@ -105,6 +105,12 @@ def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:tells|tell} {who} that the log is chosen up to slot {slot}.", slot=slot)
         case m.HeartbeatDue() | m.Commit():
             yield step.fact("{senders} {senders:sends|send} a heartbeat.", DETAIL)
+        case m.LeaseEnds() if step.old.holds_lease() and not step.new.holds_lease():
+            yield step.fact("{who} no longer {who:holds|hold} a lease, and must ask a quorum before each read.")
+        case m.LeaseEnds():
+            yield step.fact("An earlier lease of {who} runs out.", DETAIL)
+        case m.GrantEnds():
+            yield step.fact("{who} {who:is|are} no longer bound by a lease, and may promise a new ballot.")
         case m.Confirm():
             yield step.fact("{senders} asks {who} whether {leader} still leads.", leader=step.sender)
         case m.Confirmed():
