@@ -127,9 +127,8 @@ class ChildProcesses:
         frames = [FRAME.match(line) for line in stack.splitlines()]
         own = [f"{frame['rule']} ({frame['file']}, line {frame['line']})" for frame in frames if frame]
         mine = [place for place in own if f"({self.exercise}," in place]
-        return tr(
-            "{rule} calls something that does not return; does it count without end?", rule=(mine or own or ["it"])[0]
-        )
+        rule = (mine or own or [tr("a rule")])[0]
+        return tr("{rule} calls something that does not return; does it count without end?", rule=rule)
 
 
 @contextmanager

@@ -13,10 +13,10 @@ from typing import Any
 
 from consensus_lab import protocols as library
 from consensus_lab.kernel import Address, Cast, Process
-from consensus_lab.kernel.cast import SHIPPED, protocol_reference
+from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.catalogue import recast
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
 
 NOTHING = "nothing"
@@ -130,8 +130,7 @@ def with_library_classes(cast: Cast) -> Cast | None:
     if not own:
         return None
     replaced = {name: library_class(kind) for name, kind in own.items()}
-    again: Cast = protocol(protocol_reference(cast)).cast(**{**cast.parameters, **replaced})
-    return again
+    return recast(replace(cast, parameters={**cast.parameters, **replaced}), {})
 
 
 def own_classes(cast: Cast) -> dict[str, type]:

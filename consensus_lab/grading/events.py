@@ -30,6 +30,7 @@ class Events:
     coverage: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)  # a sentence for each test that cannot be run here
     warnings: list[str] = field(default_factory=list)
+    offered: dict[str, list[float]] = field(default_factory=dict)  # see `pytest_plugin.points_offered`
     files: list[str] | None = None  # the files that have tests; None if pytest did not get that far
     unloaded: dict[str, str] = field(default_factory=dict)  # by file: the line and the error that ended its import
     interrupted: str | None = None  # the test that had begun when the last log ended
@@ -58,6 +59,8 @@ class Events:
         elif "files" in event:
             self.files, self.left_out = event["files"], event.get("left_out", [])
             self.warnings = event.get("warnings", [])
+        elif "offered" in event:
+            self.offered = event["offered"]
         elif "unloaded" in event:
             self.unloaded[event["unloaded"]] = event["why"]
         elif "coverage" in event:
@@ -132,10 +135,10 @@ def results_of(lesson: Lesson, runs: Iterable[Events]) -> Iterator[Result]:
             outcome["earned"] = min(max(0.0, outcome["earned"]), entry["points"])
             results.append(Result(**entry, number=number, **outcome))
         for _, group in groupby(results, key=lambda result: result.exercise):
-            yield from sorted(group, key=lambda result: not _is_read_first(events.ended[result.id]))
+            yield from sorted(group, key=lambda result: not is_read_first(events.ended[result.id]))
 
 
-def _is_read_first(ended: Ending | dict[str, dict[str, Any]]) -> bool:
+def is_read_first(ended: Ending | dict[str, dict[str, Any]]) -> bool:
     return not isinstance(ended, Ending) and bool(ended.get("call", {}).get("first"))
 
 

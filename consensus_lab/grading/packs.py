@@ -36,6 +36,12 @@ class Pack:
     beside: dict[str, str] = field(default_factory=dict)  # the texts of a project's other files, by name
 
 
+def name_of_pack(book: Workbook, student: str) -> str:
+    """The name of the file to hand in. Empty if the student's name has no letter."""
+    letters = "".join(letter if letter.isalnum() else "-" for letter in student).strip("-")
+    return letters and f"{letters}-{book.lesson.name}.zip"
+
+
 def pack(book: Workbook, student: str) -> bytes:
     """The answers in a workbook as a zip."""
     about = Pack(student, book.lesson.name, "", datetime.now(UTC).strftime(TIME), tuple(sorted(book.passed)))

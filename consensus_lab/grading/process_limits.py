@@ -3,6 +3,7 @@
 `scenarios.time_limit` stops a loop in Python. It cannot stop a single call into C that never returns, such as
 ``10**10**10``, nor a loop that fills the memory. Windows has no limit of processor time, so a clock stands in for it.
 Only Linux limits the memory. Elsewhere a rule can take as much as it gets in the second after which it is stopped.
+In a browser the worker limits the memory, and the page ends a worker that is stuck.
 """
 
 from __future__ import annotations
@@ -11,12 +12,16 @@ import faulthandler
 import signal
 import sys
 import time
+import traceback
 from contextlib import suppress
 from pathlib import Path
+from types import FrameType
+
+from consensus_lab.scenarios import time_limit
 
 try:
     import resource
-except ImportError:  # on Windows
+except ImportError:  # on Windows and in a browser
     resource = None  # type: ignore[assignment]
 
 MEGABYTE = 1 << 20
@@ -62,6 +67,14 @@ def _charged_time() -> float:
     return time.process_time()
 
 
+def _abort_worker(_: int, frame: FrameType | None) -> None:
+    """Give the page the stack as faulthandler would write it."""
+    assert time_limit.web_worker is not None
+    calls = ((each.f_code, line) for each, line in traceback.walk_stack(frame))
+    lines = (f'File "{code.co_filename}", line {line} in {code.co_name}' for code, line in calls)
+    time_limit.web_worker.abort("\n".join(lines))
+
+
 class Watchdog:
     """Ends this process if it is not renewed within SPAN seconds of processor time, and writes down which code was
     running.
@@ -69,7 +82,9 @@ class Watchdog:
 
     def __init__(self, stack: Path) -> None:
         self._stack = stack.open("w", encoding="utf-8")
-        if resource is not None:
+        if time_limit.in_browser():
+            signal.signal(signal.SIGXCPU, _abort_worker)
+        elif resource is not None:
             resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
             faulthandler.register(signal.SIGXCPU, self._stack, all_threads=False, chain=True)
 
@@ -82,7 +97,9 @@ class Watchdog:
         self._allow(-1)
 
     def _allow(self, seconds: int) -> None:
-        if resource is not None:
+        if time_limit.web_worker is not None:
+            time_limit.web_worker.timer(signal.SIGXCPU.value, 0 if seconds < 0 else 1 + SPAN)
+        elif resource is not None:
             _, hard = resource.getrlimit(resource.RLIMIT_CPU)
             soft = hard if seconds < 0 else seconds if hard < 0 else min(seconds, hard)
             resource.setrlimit(resource.RLIMIT_CPU, (soft, hard))

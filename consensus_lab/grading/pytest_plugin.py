@@ -9,7 +9,6 @@ from __future__ import annotations
 import math
 import re
 import sys
-import time
 import traceback
 import zlib
 from collections.abc import Callable, Iterator
@@ -42,7 +41,7 @@ from consensus_lab.kernel import Process
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.scenarios.time_limit import in_browser, processor_time, rule_limit
 from consensus_lab.scenarios.user_modules import line_of
 from consensus_lab.sim.coverage import Coverage, watcher
 from consensus_lab.sim.trace_files import Filing, filing
@@ -123,7 +122,8 @@ def pytest_configure(config: pytest.Config) -> None:
     given = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, server=False, available=True"
     config.addinivalue_line("markers", f"points(n, {given}): the points of a test")
     if not config.pluginmanager.has_plugin(LEDGER):
-        choose()
+        if not in_browser():  # there Python speaks the page's language from its start
+            choose()
         reached = Coverage() if config.getoption("lab_coverage", False) else None
         watcher.set(reached)
         offer_modules(config.getoption("lab_lesson", None))
@@ -164,6 +164,15 @@ def why_left_out(item: pytest.Item) -> str:
     return ""
 
 
+def points_offered(items: list[pytest.Item]) -> dict[str, list[float]]:
+    """By exercise: the points that can be earned here, and those of the tests that are left out."""
+    offered: dict[str, list[float]] = {}
+    for item in items:
+        if item.get_closest_marker("points"):
+            offered.setdefault(exercise_of(item), [0.0, 0.0])[not is_available(item)] += entry(item)["points"]
+    return offered
+
+
 @dataclass(eq=False)  # pytest before 9.1 puts plugins into a set
 class Ledger:
     """The results of all tests with points."""
@@ -197,6 +206,7 @@ class Ledger:
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """Select the tests of the wanted exercise that an earlier process has not run yet."""
         files = sorted({item.path.name for item in items})
+        self.write(offered=points_offered(items))
         only, done = config.getoption("lab_only", None), config.getoption("lab_done", None)
         if only:
             items[:] = [item for item in items if exercise_of(item) == only]
@@ -242,7 +252,7 @@ class Ledger:
         if item.nodeid not in self.entries:
             return (yield)
         mark = item.get_closest_marker("points") or pytest.mark.points(1).mark
-        left = self.seconds - time.process_time()
+        left = self.seconds - processor_time()
         if left <= 0:
             pytest.fail(tr(TIME_IS_UP), pytrace=False)
         is_stage = marked(item, "is_stage")

@@ -14,7 +14,7 @@ import pytest
 from consensus_lab.grading.findings import NotWritten
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.scenarios.time_limit import in_browser, time_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 
@@ -25,13 +25,15 @@ NO_FILE = (
     "This stage needs your file of the lesson {lesson}. Keep that lesson's folder beside this one, or put a copy of "
     "its exercise.py into this folder, as {name}."
 )
+NO_WORK = 'This stage needs your file of the lesson {lesson}. Write it on the page of that lesson, or "Open" it there.'
 
 
 class NoClass(AssertionError):
     """A test asks for a class that the file does not have."""
 
     def __init__(self, path: Path, kind: str) -> None:
-        super().__init__(tr(NO_CLASS, file=path.name, kind=kind, advice=tr(RESET)))
+        advice = tr('The button "Reset" puts it back') if in_browser() else tr(RESET)
+        super().__init__(tr(NO_CLASS, file=path.name, kind=kind, advice=advice))
         self.kind = kind
 
 
@@ -56,6 +58,8 @@ class Submission:
     def of_lesson(self, lesson: str) -> Submission:
         """The student's file of another lesson, which a project names in ``USES``."""
         path = used_file(self.path, lesson)
+        if path is None and in_browser():
+            raise NotWritten(tr(NO_WORK, lesson=lesson))
         if path is None:
             raise NotWritten(tr(NO_FILE, lesson=lesson, name=handed_in_as(lesson)))
         self.on_load(module := load(path))

@@ -147,14 +147,19 @@ class Copy:
 # -- in the warm process ---------------------------------------------------------------------------------------------
 
 
-def main(tests: Path, *, once: bool) -> None:
-    """Import what the tests need. Then make a copy for each request, or serve one request `once`."""
-    choose()
+def warm_up(tests: Path) -> None:
+    """Import pytest, and what these tests need."""
     with suppress(Exception):  # this only saves time, so it may fail if pytest renames its private modules
         import_module(PLUGIN)
         for name in import_module("_pytest.config").default_plugins:
             import_module(f"_pytest.{name}")
     import_ahead(tests)
+
+
+def main(tests: Path, *, once: bool) -> None:
+    """Import what the tests need. Then make a copy for each request, or serve one request `once`."""
+    choose()
+    warm_up(tests)
     gc.freeze()
     for request in sys.stdin:
         arguments, output = json.loads(request)

@@ -23,7 +23,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from types import FrameType
-from typing import NoReturn
+from typing import NoReturn, Protocol
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.failure import TimeLimit
@@ -36,6 +36,47 @@ IDLE = 5.0
 """Seconds that code may sleep or wait."""
 
 _INNERMOST: ContextVar[_Watch | None] = ContextVar("innermost", default=None)
+
+
+class WebWorker(Protocol):
+    """What a browser's worker offers in place of an operating system. See player/worker.js."""
+
+    def clock(self) -> float:
+        """Seconds of processor time. Pyodide's own `time.process_time` is the time of day."""
+
+    def timer(self, number: int, pause: float) -> float:
+        """Send this signal every `pause` seconds, or never if that is 0. Returns the pause that it had before."""
+
+    def tell(self, progress: str) -> None:
+        """Send JSON to the page at once."""
+
+    def abort(self, stack: str) -> None:
+        """Ask the page to end this worker, which is stuck at this place."""
+
+
+web_worker: WebWorker | None = None
+"""The worker that this Python runs in, if it runs in a browser."""
+
+
+def enter_browser(worker: WebWorker) -> None:
+    """Use this worker's clock and timers from now on."""
+    global web_worker
+    web_worker = worker
+
+
+def in_browser() -> bool:
+    return web_worker is not None
+
+
+def processor_time() -> float:
+    return time.process_time() if web_worker is None else web_worker.clock()
+
+
+def sleep_in_browser(seconds: float) -> None:
+    """A worker's timers stand still while it sleeps. So it does not wait, but takes the looks that would be due."""
+    watch = _INNERMOST.get()
+    for _ in range(math.ceil(seconds / watch.pause - 0.5) if watch else 0):
+        signal.raise_signal(signal.SIGALRM)
 
 
 def time_limit(seconds: float) -> AbstractContextManager[None]:
@@ -78,7 +119,7 @@ class _Watch:
         self.in_all = in_all
         self.roles = roles
         self.ticked = ticked
-        self.read = time.process_time()
+        self.read = processor_time()
         self.began = self.now = 0.0  # the processor time that counts
         self.rule: FrameType | None = None  # the call of a rule that ran at the last look
         self.rule_began = self.began
@@ -88,7 +129,7 @@ class _Watch:
         """Stop the running rule if it has run for too long."""
         if _is_collecting(frame):
             return
-        read, before = time.process_time(), self.now
+        read, before = processor_time(), self.now
         now = self.now = before + min(read - self.read, 2 * self.pause)
         self.read = read
         # The look itself takes a little. A process that competes with a hundred others still gets more.
@@ -152,8 +193,15 @@ Look = Callable[[FrameType | None], None]
 @contextmanager
 def ticking(look: Look, pause: float) -> Iterator[None]:
     """Call `look` with the present frame of the main thread, every `pause` seconds."""
-    if threading.current_thread() is not threading.main_thread() or sys.platform == "emscripten":
-        yield  # WebAssembly has neither timers nor threads: nothing is limited there
+    if web_worker is not None:
+        with _handling(signal.SIGALRM, look):
+            before = web_worker.timer(signal.SIGALRM.value, pause)
+            try:
+                yield
+            finally:
+                web_worker.timer(signal.SIGALRM.value, before)
+    elif threading.current_thread() is not threading.main_thread() or sys.platform == "emscripten":
+        yield  # WebAssembly by itself has neither timers nor threads
     elif hasattr(signal, "setitimer"):
         with _handling(signal.SIGALRM, look):
             outer = signal.setitimer(signal.ITIMER_REAL, pause, pause)

@@ -1,54 +1,164 @@
-"""Puts the simulator beside the pages, for readers who take a figure over: Pyodide from npm, and this package as a zip.
+"""Puts Python beside the pages, for figures and lessons: Pyodide from npm, the grader's libraries, and this package.
 
-Pyodide is never committed: npm fetches the pinned version once and it stays in the user's cache. Where npm is missing,
-the site is built without the laboratory, and its figures replay only.
+Nothing of others is committed: npm and pip fetch pinned versions once, and they stay in the user's cache. Without them
+the site is built all the same, but its figures only replay, or its lessons are not graded.
+
+All large files are compressed here and unpacked by the page, because many servers of static files compress nothing.
 """
 
 from __future__ import annotations
 
+import gzip
+import hashlib
+import importlib.util
+import io
 import json
 import os
+import re
 import shutil
 import subprocess
+import sys
 import tarfile
 import zipfile
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 
-import consensus_lab
+from consensus_lab.grading.lessons import PACKAGE, Lesson, course
+from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.language.catalogue import ENGLISH, languages, translations
 from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.site.browser.worker import SENTENCES
 from consensus_lab.site.package_cache import cached
 
 VERSION = "314.0.8"
-"""Of Pyodide. Its options to keep and load memory are experimental, so a new version needs a look."""
-FILES = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", "pyodide-lock.json", "README.md")
+"""Of Pyodide. player/worker.js uses parts of it that are not documented, so a new version needs a look."""
+PLATFORM = ("--python-version=3.14", "--platform=pyemscripten_2026_0_wasm32")
+"""Which wheels that version runs."""
+LIBRARIES = (
+    *(f"hypothesis=={HYPOTHESIS}", "iniconfig==2.3.1", "kazoo==2.11.0", "packaging==26.3", "pluggy==1.7.0"),
+    *("pygments==2.21.0", "pytest==9.2.0", "sortedcontainers==2.4.0"),
+)
+UNUSED = re.compile(r"pygments/lexers/(?!(__init__|_mapping|python|diff)\.py)|kazoo/tests/|.*/(RECORD)?$")
+"""The files of these libraries that grading never reads."""
 FOLDER = "laboratory"
 NEEDED = (
-    *("language", "kernel", "protocols", "sim", "check", "scenarios", "mutants", "zookeeper"),
-    *("board", "site/browser"),
+    *("__init__.py", "old_names.py", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
+    *("zookeeper", "board", "site/__init__.py", "site/browser"),
 )
-"""The packages that run in the reader's browser."""
-LEFT_OUT = ("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect")
-"""The folders in these packages that no figure uses."""
+"""What runs in the reader's browser."""
+FOR_LESSONS = (
+    *("grading", "net", "old_versions", "exit_codes.py", "site/browser/grading"),
+    *("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect"),
+)
+"""What only lessons load. Their tests import the real servers, even where those cannot run."""
 CATALOGUES = ("board", "checker", "reasons", "recipes", "rules", "runs", "site")
-"""The catalogues with what they say, besides the narration of the stories."""
+"""The catalogues with what figures say, besides the narration of the stories."""
 
 
-def add_laboratory(site: Path) -> str | None:
-    """Fill the folder that the player loads Python from. Returns why there is none, as a sentence, or None."""
-    pyodide = npm_package("pyodide", VERSION)
+def add_laboratory(site: Path, lessons: Iterable[Lesson] | None = None) -> str | None:
+    """Fill the folder that the pages load Python from. Returns what it lacks, as a sentence, or None."""
+    pyodide = cached(_cache() / f"pyodide-{VERSION}-for-pages", _pyodide)
     if isinstance(pyodide, str):
-        return f"figures replay, but cannot be taken over: {pyodide}"
-    folder = site / FOLDER
-    folder.mkdir(exist_ok=True)
-    for name in FILES:
-        shutil.copy(pyodide / name, folder / name)
-    pack(folder / "consensus_lab.zip")
-    for code in languages():
-        if code != ENGLISH:
-            (folder / f"{code}.json").write_text(json.dumps(sentences_in(code), ensure_ascii=False), encoding="utf-8")
-    return None
+        return f"figures replay, but cannot be taken over, and lessons are not graded: {pyodide}"
+    libraries = cached(_cache() / f"libraries-{_checksum([repr((LIBRARIES, PLATFORM, UNUSED)).encode()])}", _libraries)
+    files = {f"{name}.tgz": archive(held) for name, held in _own_parts(course() if lessons is None else lessons)}
+    for fetched in (pyodide, libraries):
+        if isinstance(fetched, Path):
+            files |= {file.name: file.read_bytes() for file in sorted(fetched.glob("[!.]*"))}
+    build = _checksum([*files.values(), *map(Path.read_bytes, site.glob("player/worker.js"))])
+    sizes = {name: len(data) for name, data in files.items()}
+    files["manifest.json"] = json.dumps({"build": build, "sizes": sizes}).encode()
+    (site / FOLDER).mkdir(exist_ok=True)
+    for name, data in files.items():
+        (site / FOLDER / name).write_bytes(data)
+    return f"lessons are not graded in the browser: {libraries}" if isinstance(libraries, str) else None
+
+
+def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, dict[str, bytes]]]:
+    """The names of the archives, each with its files. A lesson has those that a student gets, so no solution."""
+    grader = _sources(FOR_LESSONS)
+    yield "grader", grader
+    yield "simulator", {name: data for name, data in _sources(NEEDED).items() if name not in grader}
+    for lesson in lessons:
+        home = f"consensus_lab/_lessons/{lesson.name}"
+        files = filter(Path.is_file, (lesson.folder / name for name in lesson.files))
+        yield f"lesson-{lesson.name}", {f"{home}/{file.name}": file.read_bytes() for file in files}
+    for code in sorted(set(languages()) - {ENGLISH}):
+        for part, sentences in (("simulator", sentences_in(code)), ("grader", translations(code))):
+            text = json.dumps(sentences, ensure_ascii=False)
+            yield f"{part}-{code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
+
+
+def _sources(parts: Iterable[str]) -> dict[str, bytes]:
+    paths = (path for part in parts for path in (PACKAGE / part, *(PACKAGE / part).rglob("*")))
+    files = (path for path in paths if path.suffix in (".py", ".txt"))
+    return {file.relative_to(PACKAGE.parent).as_posix(): file.read_bytes() for file in files}
+
+
+def archive(files: Mapping[str, bytes]) -> bytes:
+    """A compressed tar, which is a fifth smaller than a zip. The same files give the same bytes."""
+    whole = io.BytesIO()
+    with tarfile.open(fileobj=whole, mode="w", format=tarfile.USTAR_FORMAT, encoding="utf-8") as packed:
+        for name, data in sorted(files.items()):
+            member = tarfile.TarInfo(name)
+            member.size = len(data)
+            packed.addfile(member, io.BytesIO(data))
+    return gzip.compress(whole.getvalue(), 6, mtime=0)
+
+
+def _checksum(parts: Iterable[bytes]) -> str:
+    return hashlib.sha256(b"\0".join(parts)).hexdigest()[:16]
+
+
+def _cache() -> Path:
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
+
+
+def _run(command: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
+    )
+
+
+def _pyodide(aside: Path) -> Path | str:
+    """Its files as they are served. Some servers send .mjs with a type that browsers refuse, so these become .js."""
+    package = npm_package("pyodide", VERSION)
+    if isinstance(package, str):
+        return package
+    (folder := aside / "served").mkdir()
+    for name in ("pyodide.mjs", "pyodide.asm.mjs", "python_stdlib.zip", "README.md"):
+        shutil.copy(package / name, folder / name.replace(".mjs", ".js"))
+    inside = {name: (package / name).read_bytes() for name in ("pyodide.asm.wasm", "pyodide-lock.json")}
+    (folder / "pyodide.tgz").write_bytes(archive(inside))
+    return folder
+
+
+def _libraries(aside: Path) -> Path | str:
+    if not (pip := _pip()):
+        return "pip is not installed; 'python -m ensurepip' installs it, and on Debian 'apt install python3-pip'"
+    done = _run([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], aside)
+    if done.returncode:
+        return f"pip could not fetch pytest and hypothesis; build once with a network: {done.stderr.strip()[-300:]}"
+    files = {}
+    for wheel in aside.glob("*.whl"):
+        with zipfile.ZipFile(wheel) as packed:
+            files |= {name: packed.read(name) for name in packed.namelist() if not UNUSED.match(name)}
+    # Pyodide takes no snapshot once it has seen an installed package. The licences stay, under another name.
+    files = {name.replace(".dist-info/", "-info/"): data for name, data in files.items()}
+    (folder := aside / "served").mkdir()
+    (folder / "libraries.tgz").write_bytes(archive(files))
+    return folder
+
+
+def _pip() -> list[str]:
+    """The command of any pip. An environment of uv or pipx has none, but most Pythons bring its wheel, which runs."""
+    if importlib.util.find_spec("pip"):
+        return [sys.executable, "-m", "pip"]
+    if wheel := next(Path(os.__file__).parent.glob("ensurepip/*/pip-*.whl"), None):
+        return [sys.executable, str(wheel / "pip")]
+    commands = (["pip3"], ["pip"], ["uv", "tool", "run", "pip"], ["pipx", "run", "pip"])
+    return next(([found, *rest] for name, *rest in commands if (found := shutil.which(name))), [])
 
 
 def sentences_in(code: str) -> dict[str, str]:
@@ -59,18 +169,15 @@ def sentences_in(code: str) -> dict[str, str]:
 
 def npm_package(name: str, version: str) -> Path | str:
     """The folder of a package, fetched by npm the first time; or a sentence on why there is none."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
-    return cached(cache / f"{name}-{version}", partial(_fetch, name, version))
+    return cached(_cache() / f"{name}-{version}", partial(_fetch, name, version))
 
 
 def _fetch(name: str, version: str, aside: Path) -> Path | str:
     npm = shutil.which("npm")
     if npm is None:
-        return "npm is not installed"
+        return "npm is not installed; it comes with Node.js, from nodejs.org"
     command = [npm, "pack", "--silent", f"{name}@{version}", "--pack-destination", str(aside)]
-    done = subprocess.run(
-        command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
-    )
+    done = _run(command, aside)
     archives = list(aside.glob("*.tgz"))
     if done.returncode or not archives:
         return f"npm could not fetch {name}: {done.stderr.strip()[-300:]}"
@@ -91,16 +198,3 @@ def unpack(archive: Path, folder: Path) -> None:
             if content is not None and target.is_relative_to(folder.resolve()):
                 target.parent.mkdir(parents=True, exist_ok=True)
                 target.write_bytes(content.read())
-
-
-def pack(target: Path) -> None:
-    """This package as a zip, with the parts that the laboratory imports. The same sources give the same bytes."""
-    package = Path(consensus_lab.__file__).parent
-    files = [package / "__init__.py", package / "old_names.py", package / "site" / "__init__.py"]
-    for part in NEEDED:
-        files += (path for path in (package / part).rglob("*") if path.suffix in (".py", ".txt"))
-    files = [path for path in files if not any(path.is_relative_to(package / part) for part in LEFT_OUT)]
-    with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED, compresslevel=9) as packed:
-        for path in sorted(files):
-            name = zipfile.ZipInfo(path.relative_to(package.parent).as_posix())
-            packed.writestr(name, path.read_bytes(), zipfile.ZIP_DEFLATED)

@@ -155,7 +155,7 @@ def package_files() -> Iterator[tuple[str, Path]]:
     """The files of this package without its lessons, and where each goes in the kit."""
     for path in sorted(PACKAGE.rglob("*")):
         place = path.relative_to(PACKAGE)
-        if path.is_file() and not {"__pycache__", "_lessons"} & set(place.parts):
+        if path.is_file() and not {"__pycache__", "_lessons", "_site"} & set(place.parts):
             yield f"consensus_lab/{place.as_posix()}", path
 
 

@@ -26,11 +26,16 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput
 
 FAULT = (
     "not judged: this test fails without your code, too, so the fault is in the test or in a library ({error}). "
     "Tell your teacher; for a lesson of the course, install consensus-lab again."
+)
+FAULT_IN_BROWSER = (
+    "not judged: in this browser the test fails without your code, too ({error}). "
+    "Tell your teacher, or download your folder and grade it with the installed program."
 )
 TYPO = "not judged: the lesson's test has a mistake ({file}, line {number}: {error}). Tell your teacher."
 
@@ -120,4 +125,5 @@ def excuse_faults(events: Events, control: Callable[[list[str]], Events]) -> Non
             headline = message.partition("\n")[0]
             error = re.sub(rf"^.*?(?={re.escape(kind)})", "", headline).removesuffix(").")
             excused = unloaded if test in unloaded else [test, *events.not_run_after(test)]
-            events.end(excused, Ending("unjudged", tr(FAULT, error=error)))
+            why = tr(FAULT_IN_BROWSER, error=error) if in_browser() else tr(FAULT, error=error)
+            events.end(excused, Ending("unjudged", why))

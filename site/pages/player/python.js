@@ -1,84 +1,150 @@
-// One Python for the page, in a worker. It is started when a reader first takes a figure over, and again after it had to
-// be ended. `ask` sends a question to consensus_lab/site/browser/questions.py and promises its answer.
+// Python in a worker (worker.js). It starts when it is first needed, and again after it had to be ended. `lab.python`
+// serves all figures of the page: its `ask` sends a question to consensus_lab/site/browser/questions.py. A lesson has a
+// Python of its own (grader.js).
 (function (lab) {
   "use strict";
 
-  const HERE = document.currentScript.src;
-  const BOOT = 90000; // milliseconds: where a file is missing, Pyodide waits for ever
-  const PATIENCE = 30000; // for an answer, and between two signs of life of a search
+  const WORKER = new URL("worker.js", document.currentScript.src), BASE = new URL("../laboratory/", WORKER).href;
+  const BOOT = 300; // seconds: after some failures Pyodide waits for ever
+  const PATIENCE = 30; // for an answer, and between two signs of life
 
-  const python = { life: 0, ask, end, start };
-  let worker = null, ready = null, memory = null;
-  let asked = null; // the question that Python works on: {resolve, reject, clock, tell, late}
-  let turn = Promise.resolve(); // questions wait for their turn, so that none is timed while another one runs
+  // -- files and snapshots ---------------------------------------------------------------------------------------------
 
-  function start() {
-    if (worker) return ready;
-    python.life += 1;
-    if (location.protocol === "file:")
-      return Promise.reject(new Error(lab.tr("a browser starts no Python for a page that was opened as a file; `python -m http.server` in its folder serves it")));
-    const begun = worker = new Worker(new URL("worker.mjs", HERE), { type: "module" });
-    ready = new Promise((resolve, reject) => {
-      const fail = (reason) => {
-        clearTimeout(clock);
-        if (worker === begun) end(lab.tr("Python has stopped ({reason}). Try again.", { reason }));
-        reject(new Error(reason));
-      };
-      const clock = setTimeout(() => fail(lab.tr("Python did not start within 90 seconds")), BOOT);
-      begun.onerror = (event) => fail(event.message || lab.tr("the worker could not be started"));
-      begun.onmessage = ({ data }) => {
-        if (data.memory) memory = data.memory;
-        if (data.broken) fail(data.broken);
-        else if (data.booted) { clearTimeout(clock); resolve(); }
-        else hear(data);
-      };
-    });
-    begun.postMessage({ boot: { base: new URL("../laboratory/", HERE).href, memory, language: document.documentElement.lang } });
-    return ready;
-  }
-
-  function wait() {
-    clearTimeout(asked.clock);
-    asked.clock = setTimeout(() => end(asked.late), PATIENCE);
-  }
-
-  function hear({ progress, answer }) {
-    if (!asked) return;
-    if (progress) {
-      wait();
-      asked.tell(progress);
-      return;
+  // The server is asked whether the browser's copy is still good, so that files of two builds are never mixed.
+  async function download(name, count = () => {}) {
+    try {
+      const response = await fetch(BASE + encodeURIComponent(name), { cache: "no-cache" }), parts = [];
+      if (!response.ok) throw new Error(response.status);
+      for (let reader = response.body.getReader(), read; !(read = await reader.read()).done;) {
+        parts.push(read.value);
+        count(read.value.length);
+      }
+      return new Blob(parts);
+    } catch (error) {
+      throw new Error(lab.tr("{name} could not be loaded ({reason}). Check the connection, and try again.", { name, reason: error.message }));
     }
-    const { resolve, reject, clock } = asked;
-    clearTimeout(clock);
-    asked = null;
-    if (answer && answer.wrong) reject(Object.assign(new Error(answer.wrong), { line: answer.line }));
-    else resolve(answer);
   }
 
-  // `edited`: whether rules of the reader's run. Only then may they be why no answer comes.
-  function ask(question, { tell = () => {}, edited = false } = {}) {
-    const late = edited
-      ? lab.tr("No answer came within 30 seconds, so Python was stopped. Does your rule come to an end?")
-      : lab.tr("No answer came within 30 seconds, so Python was stopped. Try again.");
-    const answered = turn.then(start).then(() => new Promise((resolve, reject) => {
-      asked = { resolve, reject, tell, late };
-      wait();
-      worker.postMessage({ question });
-    }));
-    turn = answered.catch(() => {});
-    return answered;
+  async function downloadAll(kind, lesson, language) {
+    const { build, sizes } = JSON.parse(await (await download("manifest.json")).text());
+    const parts = ["pyodide", "simulator", ...(lesson ? ["grader", "libraries", `lesson-${lesson}`] : [])];
+    if (sizes[`${kind}-${language}.tgz`]) parts.push(`${kind}-${language}`);
+    const names = ["python_stdlib.zip", ...parts.map((part) => `${part}.tgz`)];
+    if (!names.every((name) => sizes[name])) throw new Error(lab.tr("This copy of the site was built without the grader for this lesson."));
+    const total = names.reduce((sum, name) => sum + sizes[name], 0);
+    const show = (loaded) => dispatchEvent(new CustomEvent("python-progress", { detail: { loaded, total } }));
+    let loaded = 0;
+    const [library, ...archives] = await Promise.all(names.map((name) => download(name, (more) => show(Math.min(loaded += more, total - 1)))));
+    show(total);
+    return { build, library, archives };
   }
 
-  // Ends whatever runs. The next Python starts from the memory of the first, which takes a second or two.
-  function end(reason) {
-    if (worker) worker.terminate();
-    worker = null;
-    if (!asked) return;
-    clearTimeout(asked.clock);
-    asked.reject(new Error(reason));
-    asked = null;
+  // A snapshot of Python's memory spares later visits all imports. Storage that is full or forbidden only costs time.
+  function stored(mode, act) {
+    return new Promise((resolve, reject) => {
+      const opening = indexedDB.open("consensus-lab-python", 1);
+      opening.onupgradeneeded = () => opening.result.createObjectStore("snapshots");
+      opening.onsuccess = () => resolve(opening.result);
+      opening.onerror = opening.onblocked = reject;
+    }).then((database) => new Promise((resolve, reject) => {
+      const transaction = database.transaction("snapshots", mode), request = act(transaction.objectStore("snapshots"));
+      transaction.oncomplete = () => resolve(request.result);
+      transaction.onabort = reject;
+      database.close();
+    })).catch(() => null);
   }
 
-  lab.python = python;
+  // -- one Python ------------------------------------------------------------------------------------------------------
+
+  class Python {
+    life = 0; // how often it was started
+    #worker = null;
+    #ready = null;
+    #isUsed = false; // whether this worker has answered a question
+    #files = null;
+    #snapshot = null;
+    #fail = null; // ends the wait for the worker's answer
+    #turn = Promise.resolve(); // questions wait for their turn, so that none is timed while another one runs
+
+    constructor(lesson = "") { this.lesson = lesson; }
+
+    start() {
+      if (this.#ready) return this.#ready;
+      this.life += 1;
+      this.#isUsed = false;
+      const ready = this.#ready = this.#boot();
+      ready.catch(() => { this.#ready = this.#files = null; });
+      return ready;
+    }
+
+    // Only the answer to {boot} is kept as a snapshot, and that comes before any code of the reader's has run.
+    async #boot() {
+      if (location.protocol === "file:")
+        throw new Error(lab.tr("a browser starts no Python for a page that was opened as a file; `python -m http.server` in its folder serves it"));
+      const { lesson } = this, kind = lesson ? "grader" : "simulator", language = document.documentElement.lang;
+      const { build, ...files } = this.#files ??= await downloadAll(kind, lesson, language);
+      const key = BASE + kind, version = `${build} ${language}`;
+      const from = (snapshot) => {
+        this.#worker = new Worker(WORKER, { type: "module" });
+        const late = lab.tr("Python did not start within five minutes.");
+        return this.#send({ boot: { base: BASE, ...files, snapshot, language, lesson } }, { patience: BOOT, late });
+      };
+      const kept = this.#snapshot ?? await stored("readonly", (store) => store.get(key));
+      const made = await (kept?.version === version ? from(kept).catch(() => from(null)) : from(null));
+      this.#snapshot = made ? { ...made, version } : kept;
+      if (made) await stored("readwrite", (store) => store.put(this.#snapshot, key));
+    }
+
+    // Seconds are counted one by one, so that the hours for which a laptop was asleep count as one.
+    #send(message, { tell, patience = PATIENCE, late, outlasts = false }) {
+      const worker = this.#worker;
+      return new Promise((resolve, reject) => {
+        let silent = 0;
+        const clock = setInterval(() => { if (++silent >= patience) fail(late, { died: "silent" }); }, 1000);
+        const finish = () => { clearInterval(clock); this.#fail = worker.onmessage = worker.onerror = null; };
+        const fail = (reason, facts) => {
+          finish();
+          worker.terminate();
+          if (!message.boot) this.#ready = null;
+          reject(Object.assign(new Error(reason), facts));
+        };
+        const die = (reason, where) => fail(lab.tr("Python has stopped ({reason}). Try again.", { reason }), { died: reason, where });
+        if (!message.boot) this.#fail = fail;
+        worker.onerror = (event) => die(event.message || lab.tr("the worker could not be started"));
+        worker.onmessage = ({ data }) => {
+          if (data.broken) die(data.broken, data.stack);
+          else if (data.progress) { silent = 0; tell?.(data.progress); }
+          else if (data.alive) { if (outlasts) silent = 0; }
+          else { finish(); this.#isUsed = !message.boot; if (data.bloated) this.end(); resolve(data.answer); }
+        };
+        worker.postMessage(message);
+      });
+    }
+
+    // `edited`: whether rules of the reader's run. Only then may they be why no answer comes. `fresh`: begin with a
+    // clean memory. `outlasts`: wait as long as Python code runs, for it has limits of its own.
+    ask(question, { edited = false, fresh = false, signal, ...options } = {}) {
+      const late = edited
+        ? lab.tr("No answer came within 30 seconds, so Python was stopped. Does your rule come to an end?")
+        : lab.tr("No answer came within 30 seconds, so Python was stopped. Try again.");
+      const answered = this.#turn.then(async () => {
+        do await this.start(); while (!this.#ready);
+        signal?.throwIfAborted();
+        const answer = await this.#send({ question, fresh }, { late, ...options });
+        if (answer?.wrong) throw Object.assign(new Error(answer.wrong), { line: answer.line });
+        return answer;
+      });
+      this.#turn = answered.catch(() => {});
+      return answered;
+    }
+
+    // Ends whatever runs. A Python that was never asked stays, for the next one would be just the same.
+    end(reason) {
+      if (this.#fail) this.#fail(reason);
+      else if (this.#isUsed) { this.#worker.terminate(); this.#ready = null; }
+      this.#isUsed = false;
+    }
+  }
+
+  Object.assign(lab, { Python, python: new Python() });
 })(window.ConsensusLab = window.ConsensusLab || {});

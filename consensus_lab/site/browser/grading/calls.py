@@ -1,0 +1,75 @@
+"""A question of a lesson's page names a function. It is called with the student's workbook and the other values."""
+
+from __future__ import annotations
+
+import gc
+import json
+import os
+import random
+import shutil
+from contextlib import suppress
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.grading.grade import GraderFailed
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.packs import MODULE
+from consensus_lab.grading.warm_process import warm_up
+from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim import RuleFailed
+
+LATE_IMPORTS = (
+    *(f"{__package__}.verdicts", f"{__package__}.folders", "consensus_lab.site.browser.lesson_boards"),
+    *("pdb", "_ast_unparse", "_pytest._argcomplete", "encodings.unicode_escape"),
+)
+"""What grading would import on its way. Each run begins with the same memory, so each would compile these again."""
+
+
+@cache
+def _lesson(name: str) -> Lesson:
+    return find_lesson(name)
+
+
+def prepare(name: str) -> None:
+    """Import all that grading this lesson needs."""
+    warm_up(_lesson(name).folder / "test_exercise.py")
+    for module in LATE_IMPORTS:
+        with suppress(ImportError):  # this only saves time
+            import_module(module)
+    gc.collect()
+    gc.freeze()
+
+
+def answer(lesson: str, question: str) -> str:
+    """``{"call": "MODULE:function", "files": {...}, ...}`` gets the function's result, or ``{"wrong": sentence}``."""
+    values: dict[str, Any] = json.loads(question)
+    module, _, function = values.pop("call").partition(":")
+    random.seed()  # as in a new process
+    try:
+        book = _workbook(_lesson(lesson), values.pop("files", {}))
+        with rule_limit():
+            return json.dumps(getattr(import_module(module), function)(book, **values))
+    except (BadInput, GraderFailed, RuleFailed) as error:
+        return json.dumps({"wrong": translated(str(error))})
+    except (Exception, SystemExit) as error:
+        what = f"{type(error).__name__}: {error}"
+        return json.dumps({"wrong": tr("The simulator could not do this ({error}).", error=what)})
+
+
+def _workbook(lesson: Lesson, files: dict[str, str]) -> Workbook:
+    """Start the lesson in a new folder, go there, and write the student's files into it."""
+    folder = Path.home() / lesson.name
+    os.chdir(folder.parent)
+    shutil.rmtree(folder, ignore_errors=True)
+    start(lesson, folder)
+    os.chdir(folder)
+    for name, text in files.items():
+        if not MODULE.fullmatch(name):
+            raise BadInput(tr("{name} is not the name of a Python file.", name=name))
+        Path(name).write_text(text, encoding="utf-8", errors="replace")
+    return Workbook(lesson, Path("exercise.py"))

@@ -1,0 +1,116 @@
+"""A report as a lesson's page shows it, and the run of a failure for the board."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from dataclasses import asdict
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.board.svg.export import export_deck
+from consensus_lab.grading.difference_from_library import difference_in, without_the_answer
+from consensus_lab.grading.events import Events, is_read_first
+from consensus_lab.grading.findings import command_in, without_the_run
+from consensus_lab.grading.grade import grade
+from consensus_lab.grading.reports import Report, Result
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.export import export
+from consensus_lab.scenarios.replay import recorded_scenario
+from consensus_lab.site.browser.grading.processes import AskAgain, Record, replaying
+from consensus_lab.site.browser.questions import translated_in
+
+Json = dict[str, Any]
+PLACE = re.compile(r"(?<![\w/])(\w+\.py)(?:, line |\W{0,2}第 ?)(\d+)")
+"""A line of a file in the student's folder, as a message names it in English or in Chinese."""
+
+
+def verdict(book: Workbook, records: list[Json], depth: int, **options: Any) -> Json | None:
+    """Grade with these options of `grade`. None if the page must ask again: see `processes`."""
+    processes, events = [Record(**record) for record in records], Events()
+    for process in reversed(processes):  # the student's own come before a control run, and must prevail
+        events.read(process.log)
+    try:
+        report = grade(book, start=partial(replaying, iter(processes), depth), **options).strict()
+    except AskAgain:
+        return None
+    traces = {name: text for process in reversed(processes) for name, text in process.traces.items()}
+    tests = [_test(result, traces) for result in report.results]
+    _prefer_stories(tests, {test for test, ended in events.ended.items() if is_read_first(ended)})
+    graded = [name for name in events.offered if options.get("only", "") in ("", name)]
+    exercises = {name: _exercise(book, report, name, *events.offered[name]) for name in graded}
+    return _points(report, list(exercises.values())) | {
+        "exercises": exercises,
+        "offered": events.offered,
+        "tests": tests,
+        "survived": book.survived(report),
+        "printed": next((result.printed for result in report.results if result.printed), ""),
+    }
+
+
+def _exercise(book: Workbook, report: Report, name: str, here: float, left_out: float) -> Json:
+    return {
+        "passed": name in report.passed,
+        "earned": sum(result.earned for result in report.results if result.exercise == name),
+        "points": here + left_out,
+        "left_out": left_out,
+        "extra": any(each.name == name and each.extra for each in book.lesson.exercises),
+    }
+
+
+def _points(report: Report, exercises: list[Json]) -> Json:
+    """The maximum is that of the command line, so that nobody takes all points of a browser for all points."""
+    required = [each for each in exercises if not each["extra"]] or exercises
+    earned, most, left_out = (sum(each[part] for each in required) for part in ("earned", "points", "left_out"))
+    points = tr("{score:g} of {max_score:g} points", score=earned, max_score=most)
+    if (extra := round(report.score - earned, 6)) > 0:
+        points = tr("{points}, and {extra:g} extra", points=points, extra=extra)
+    if left_out == 1:
+        points = tr("{points}; one point needs the installed program", points=points)
+    elif left_out:
+        points = tr("{points}; {count:g} points need the installed program", points=points, count=left_out)
+    return {"score": report.score, "max_score": most, "left_out": left_out, "points": points}
+
+
+def _test(result: Result, traces: dict[str, str]) -> Json:
+    message = without_the_answer(result.message) if result.written else without_the_run(result.message)
+    sentence, *details = message.replace(f"{Path.cwd()}/", "").split("\n")
+    places = (found for line in (sentence, *details) for found in PLACE.finditer(line))
+    place = next((found for found in places if found[1] != "test_exercise.py" and Path(found[1]).is_file()), None)
+    return asdict(result) | {
+        "sentence": sentence,
+        "details": textwrap.dedent("\n".join(line for line in details if not command_in(line))),
+        "difference": difference_in(result.message),
+        "file": place and place[1],
+        "line": place and int(place[2]),
+        "run": _run(result, traces),
+    }
+
+
+def _run(result: Result, traces: dict[str, str]) -> Json | None:
+    """The run that the command at the end of a message would open. Lines before it may be the student's text."""
+    command = next(filter(None, map(command_in, reversed(result.message.split("\n")))), "")
+    found = re.fullmatch(r"play '?[^/]+/([\w.-]+)'? --step (\d+)", command)
+    if found is None or found[1] not in traces:
+        return None
+    return {"title": result.name, "own": True, "trace": traces[found[1]], "step": int(found[2])}
+
+
+def _prefer_stories(tests: list[Json], promises: set[str]) -> None:
+    """A broken promise has the best sentence, but its board shows one node among stand-ins. A story shows them all."""
+    stories = {test["exercise"]: test["run"] for test in reversed(tests) if test["run"] and test["id"] not in promises}
+    for test in tests:
+        if test["id"] in promises and test["exercise"] in stories:
+            test["run"] = stories[test["exercise"]] | {"own": False}
+
+
+def drawn(book: Workbook, trace: str, step: int) -> Json:
+    """Play a trace with the student's own classes, for the site's player."""
+    file = book.traces / "failure.trace"
+    file.write_text(trace, encoding="utf-8")
+    performance = recorded_scenario(file).perform()
+    data, deck = translated_in(export(performance)), export_deck(deck_of(performance))
+    return {"data": data, "deck": deck, "step": min(step, len(performance.trace))}

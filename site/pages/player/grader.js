@@ -1,0 +1,136 @@
+// The grader of one lesson, for its page. The work is done by consensus_lab/site/browser/grading, in a Python of its own.
+// `files` are the student's texts by their names. Every method promises its result, or an Error with a whole sentence.
+(function (lab) {
+  "use strict";
+
+  const GRADING = "consensus_lab.site.browser.grading";
+  const SILENCE = 15; // seconds in a single call into C after which a test is given up
+  const MOST_MEGABYTES = 20; // of the files that are opened at once
+  // Limits of recursion, beginning with Python's own. Calls that pass through C, as those of __repr__, use the browser's
+  // stack, and may fill it before Python notices. The run is then repeated with a lower limit, to get its RecursionError.
+  const DEPTHS = [1000, 300, 150];
+  const STACK_IS_FULL = /call stack|too much recursion|stack overflow/i;
+
+  class Grader {
+    #python;
+    #turn = Promise.resolve();
+    #stopper = new AbortController();
+    #isStoppable = false; // whether what runs now may run code of the student's
+
+    constructor(lesson) { this.#python = new lab.Python(lesson); }
+
+    start() { return this.#python.start(); }
+
+    // Ends the grading or call that runs, and those that wait. A download goes on, and so does the start of Python.
+    stop() {
+      this.#stopper.abort(new DOMException(lab.tr("Stopped."), "AbortError"));
+      this.#stopper = new AbortController();
+      if (!this.#isStoppable) return;
+      this.#python.end();
+      this.start().catch(() => {}); // the next call reports a failure
+    }
+
+    // `foreign` code is not the student's own. It could leave something behind in the worker, so that is ended.
+    #inTurn(work, { foreign = false, signal = this.#stopper.signal } = {}) {
+      const done = this.#turn.then(async () => {
+        signal?.throwIfAborted();
+        if (foreign) this.#python.end();
+        this.#isStoppable = Boolean(signal);
+        try { return await work((question, options) => this.#python.ask(question, { signal, ...options })); }
+        finally { this.#isStoppable = false; if (foreign) this.#python.end(); }
+      });
+      this.#turn = done.catch(() => {});
+      return new Promise((resolve, reject) => {
+        const stopped = () => reject(signal.reason);
+        signal?.addEventListener("abort", stopped);
+        done.then(resolve, reject).finally(() => signal?.removeEventListener("abort", stopped));
+      });
+    }
+
+    // -- grading -------------------------------------------------------------------------------------------------------
+
+    // The other options are those of `grade` in Python, such as `only` and `briefly`.
+    async grade(files, { tell = () => {}, foreign = false, ...options } = {}) {
+      const question = { call: `${GRADING}.verdicts:verdict`, files: { ...files }, ...options };
+      const verdict = await this.#inTurn((ask) => graded(ask, question, counting(tell)), { foreign });
+      for (const { run } of verdict.tests) if (run) Object.assign(run, { files: question.files, foreign });
+      return { ...verdict, failures: verdict.tests.filter(({ status }) => status !== "pass" && status !== "skip") };
+    }
+
+    async draw({ title, files, foreign, trace, step }) {
+      return { ...await this.call(`${GRADING}.verdicts:drawn`, { files, foreign, trace, step }), title };
+    }
+
+    // Calls function(workbook, **values) of a module. What it caches stays until the next grading.
+    call(call, { foreign = false, ...values } = {}) {
+      return this.#inTurn((ask) => ask({ call, ...values }, { edited: true }), { foreign });
+    }
+
+    // -- files ---------------------------------------------------------------------------------------------------------
+
+    #onFiles(name, values) {
+      return this.#inTurn((ask) => ask({ call: `${GRADING}.folders:${name}`, ...values }, { fresh: true }), { signal: null });
+    }
+
+    update(text, known = []) { return this.#onFiles("update", { files: { "exercise.py": text }, known }); }
+
+    reset(text, exercise) { return this.#onFiles("reset", { files: { "exercise.py": text }, exercise }); }
+
+    folder(files, { passed = [], hints = {} } = {}) { return this.#onFiles("folder", { files, passed, hints }).then(zipped); }
+
+    pack(files, { student, passed = [] }) { return this.#onFiles("packed", { files, student, passed }).then(zipped); }
+
+    async open(list) {
+      const path = (file) => file.webkitRelativePath || file.name;
+      const files = [...list].filter((file) => /(\.py|\.py\.txt|\.zip|state\.json)$/i.test(file.name) && !path(file).includes("/site-packages/"));
+      if (files.reduce((sum, file) => sum + file.size, 0) > MOST_MEGABYTES * 2 ** 20)
+        throw new Error(lab.tr("That is more than {most} MB. Choose only your exercise.py or its folder.", { most: MOST_MEGABYTES }));
+      const chosen = await Promise.all(files.map(async (file) => [path(file), await inBase64(file)]));
+      return this.#onFiles("opened", { chosen: Object.fromEntries(chosen) });
+    }
+  }
+
+  // Asks until the grader has the record of each process that it wants: see grading/processes.py.
+  async function graded(ask, question, count) {
+    const records = [], depths = [...DEPTHS];
+    for (;;) {
+      const record = { log: [], traces: {} };
+      const tell = ({ log, traces }) => { record.log.push(...log); Object.assign(record.traces, traces); log.forEach(count); };
+      try {
+        const verdict = await ask({ ...question, records, depth: depths[0] }, { tell, fresh: true, outlasts: true, patience: SILENCE });
+        if (verdict) return verdict;
+      } catch (error) {
+        if (error.name === "AbortError" || !record.log.some((event) => event.started)) throw error;
+        if (STACK_IS_FULL.test(error.died) && depths.length > 1) { depths.shift(); continue; }
+        record.stack = error.where ?? (error.died === "silent" ? "unknown" : "");
+        if (!/exit/i.test(error.died)) record.returncode = -9; // as if the system had ended it
+      }
+      records.push(record);
+    }
+  }
+
+  // Turns the events of the log into news of how far grading is.
+  function counting(tell) {
+    let tests;
+    return ({ collected, started }) => {
+      tests ??= collected;
+      const done = started ? tests.findIndex(({ id }) => id === started) : -1;
+      if (done >= 0) tell({ done, total: tests.length, name: tests[done].name });
+    };
+  }
+
+  function zipped({ name, bytes }) {
+    return { name, blob: new Blob([Uint8Array.from(atob(bytes), (sign) => sign.charCodeAt(0))], { type: "application/zip" }) };
+  }
+
+  function inBase64(file) {
+    return new Promise((resolve, reject) => {
+      const reader = new FileReader();
+      reader.onload = () => resolve(reader.result.split(",")[1] ?? "");
+      reader.onerror = () => reject(reader.error);
+      reader.readAsDataURL(file);
+    });
+  }
+
+  lab.Grader = Grader;
+})(window.ConsensusLab = window.ConsensusLab || {});
