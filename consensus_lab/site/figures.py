@@ -8,13 +8,16 @@ from html import escape
 from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.svg import NARROW, WIDE, picture, svg
 from consensus_lab.board.svg.export import export_deck
+from consensus_lab.board.svg.footer import draw_mark
 from consensus_lab.board.svg.style import rules, variables
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.export import export
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.site.errors import BuildFailed
 
@@ -29,7 +32,7 @@ EMPTY_MAPPING = "dict()"
 @cache
 def performed(name: str) -> Performance:
     """The scenario as it plays today. Raises BuildFailed when it does not do what it says."""
-    performance = load_scenario(name).perform()
+    performance = (free_board(name) if name in FREE_BOARDS else load_scenario(name)).perform()
     if not performance.succeeded:
         refuted = "; ".join(str(violation) for _, violation in performance.unexpected)
         raise BuildFailed(f"the scenario {name} does not do what it says: {performance.failure or refuted}")
@@ -83,6 +86,37 @@ def figure(name: str, held: str = "") -> str:
             "</figure>",
         )
     )
+
+
+def playground(name: str) -> str:
+    """The free boards, with this one in sight. `player/playground.js` starts it."""
+    groups = {tr("Protocols"): "", tr("ZooKeeper and its recipes"): ""}
+    for each, board in FREE_BOARDS.items():
+        option = f'<option value="{each}"{" selected" * (each == name)}>{escape(translated(board.title))}</option>'
+        groups[list(groups)[board.protocol == "zookeeper"]] += option
+    options = "".join(f'<optgroup label="{label}">{inside}</optgroup>' for label, inside in groups.items())
+    own = f"{FOLDER}/{file_stem(name)}"
+    return f"""<figure class="story playground" id="board" data-search-exclude>
+<figcaption><h6 role="presentation"></h6><span class="story-summary"></span></figcaption>
+<div class="lab-panel lab-head">
+<select class="lab-boards" aria-label="{tr("Protocols")}" autocomplete="off" disabled>{options}</select>
+<noscript>{tr("With JavaScript you can crash these servers.")}</noscript></div>
+<trace-player data-story="{name}" data-file="{shared()}{own}.js" data-rounds="{own}.rounds.js">
+{_poster(name, own)}</trace-player>
+<div class="story-command">{tr("Step it yourself:")} <code>consensus-lab play {name}</code></div>
+</figure>"""
+
+
+def legend_script() -> str:
+    """The marks of all pictures with their meanings, for `player/legend.js`. Two marks occur only in a terminal."""
+    entries = []
+    for name, mark in marks().items():
+        if mark.word:
+            sample = f'<svg class="board" viewBox="0 0 30 20" aria-hidden="true">{draw_mark(name, 4, 10)}</svg>'
+            entries.append((sample, mark.meaning))
+        elif name not in ("hidden", "footnote"):
+            entries.append((f'<b style="color: var(--board-{mark.tone})">{mark.sign}</b>', mark.meaning))
+    return _script("legend", {"marks": entries})
 
 
 def with_stop(title: str) -> str:

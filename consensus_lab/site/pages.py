@@ -13,7 +13,7 @@ from consensus_lab.site.descriptions import described
 from consensus_lab.site.dial_figures import dial_figure, dial_files
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.excerpts import excerpt
-from consensus_lab.site.figures import figure, figure_files, scenario_list
+from consensus_lab.site.figures import FOLDER, figure, figure_files, legend_script, playground, scenario_list
 from consensus_lab.site.front_matter import body_of, with_entry
 from consensus_lab.site.handouts import handout_titles
 from consensus_lab.site.home import cluster_figure, cluster_files
@@ -47,6 +47,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "source": excerpt,  # PROTOCOL MODULE.NAME
     "recorded": recorded,  # a run in site/lessons, and which PART of it
     "shell": shell_figure,  # tree
+    "playground": playground,  # the free BOARD with which it opens
     "cluster": cluster_figure,
     "commands": command_list,
     "kernel": kernel_reference,
@@ -82,6 +83,8 @@ def expand_pages(folder: Path) -> None:
     meanings = (folder / "glossary.txt").read_text(encoding="utf-8")
     texts = {page: page.read_text(encoding="utf-8") for page in sorted(folder.glob("*.md"))}
     titles = {page.stem: title_of(text) for page, text in texts.items()} | handout_titles()
+    (folder / FOLDER).mkdir(exist_ok=True)
+    (folder / FOLDER / "legend.js").write_text(legend_script(), encoding="utf-8")
     for page, text in texts.items():
         name = f"{folder.name}/{page.name}"
         headed = with_entry(described(text), "source", f"site/{name}")
@@ -102,7 +105,7 @@ def files_for(text: str) -> dict[str, str]:
     """The files that the figures of a page need, by their paths beside it."""
     files: dict[str, str] = {}
     for found in MARKER.finditer(text):
-        if found["kind"] == "trace":
+        if found["kind"] in ("trace", "playground"):
             files |= figure_files(*found["arguments"].split())
         elif found["kind"] == "dial":
             files |= dial_files(found["arguments"])

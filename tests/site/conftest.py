@@ -27,7 +27,9 @@ PUBLISHED = Addresses("http://127.0.0.1/course/", "http://127.0.0.1/consensus_la
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of the built site."""
+    """The folder of the built site. `CONSENSUS_LAB_SITE` may name one that is built already, and is called course."""
+    if built := os.environ.get("CONSENSUS_LAB_SITE"):
+        return Path(built)
     if importlib.util.find_spec("material") is None:
         missing("needs mkdocs-material: pip install -e '.[test]'")
     target = tmp_path_factory.getbasetemp() / "web" / "course"

@@ -10,50 +10,57 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
-from consensus_lab.board.deck import Deck
+from consensus_lab.board.branches import next_round
+from consensus_lab.board.deck import Deck, Telling
 from consensus_lab.board.svg.export import export_deck
+from consensus_lab.board.waves import is_heartbeat
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.cast import cast
 from consensus_lab.protocols.zab.messages import WriteRequest, ZabState
-from consensus_lab.sim import World, WorldStep
+from consensus_lab.sim import World
 from consensus_lab.sim.faults import Crash, Recover
 from consensus_lab.sim.moves import Submit
-from consensus_lab.sim.pickers import Seeded, steps_of
 
 SERVERS = ("n1", "n2", "n3")
+BRANCH = Telling().up_to(0)
 Clicks = tuple[Address, ...]
 
 
 @lru_cache(maxsize=64)
-def steps_after(clicks: Clicks) -> tuple[World, tuple[WorldStep, ...]]:
-    """The world before the last of these clicks, and the steps from there. Before any click, a client writes twice."""
+def deck_after(clicks: Clicks) -> Deck:
+    """The rounds from the last of these clicks on. Before any click, a client writes twice."""
+    before = deck_after(clicks[:-1]) if clicks else _settled(Deck(World.of(cast(len(SERVERS))), [], BRANCH))
+    start = before.world(before.last)
     if not clicks:
-        elected = list(steps_of(World.of(cast(len(SERVERS), ticking=False)), Seeded(1), until=_rests))[-1].world
-        first = _write(elected, 1)
-        return elected, (*first, *_write(first[-1].world, 2))
-    start, server = steps_after(clicks[:-1])[1][-1].world, clicks[-1]
-    steps = _to_rest(start.step(Crash(server) if start.machines[server].up else Recover(server)))
-    return start, (*steps, *_write(steps[-1].world, len(clicks) + 2))
+        return _write(_write(Deck(start, [], BRANCH), 1), 2)
+    click = Crash(clicks[-1]) if start.machines[clicks[-1]].up else Recover(clicks[-1])
+    return _write(_settled(Deck(start, [start.step(click)], BRANCH)), len(clicks) + 2)
 
 
-def _write(world: World, number: int) -> list[WorldStep]:
+def _write(deck: Deck, number: int) -> Deck:
     """A client asks the leader, or else the server that is left."""
-    server = _leader(world) or next(iter(world.processes), None)
-    return _to_rest(world.step(Submit(server, WriteRequest(1, number, Increment())))) if server else []
+    world = deck.world(deck.last)
+    if server := _leader(world) or next(iter(world.processes), None):
+        deck.extend([world.step(Submit(server, WriteRequest(1, number, Increment())))])
+    return _settled(deck)
 
 
-def _to_rest(step: WorldStep) -> list[WorldStep]:
-    return [step, *steps_of(step.world, Seeded(1), until=_rests, steps=1000)]
+def _settled(deck: Deck) -> Deck:
+    while not _rests(deck.world(deck.last)) and (steps := next_round(deck)):
+        deck.extend(steps)
+    return deck
 
 
 def _rests(world: World) -> bool:
-    """Whether only timers are left, and none can change anything. A server that is alone would look for ever."""
-    if any(move.verb != "fire" for move in world.moves()):
+    """Whether only timers and heartbeats are left, and change nothing. A server that is alone would look for ever."""
+    if any(move.verb == "sync" for move in world.moves()):
         return False
-    return len(world.processes) < 2 or _serves(world)
+    if not all(is_heartbeat(envelope.message) for envelope in world.network.flight):
+        return False
+    return _leader(world) is None if len(world.processes) < 2 else _serves(world)
 
 
 def _serves(world: World) -> bool:
@@ -63,12 +70,12 @@ def _serves(world: World) -> bool:
 
 def after_clicks(clicks: Clicks) -> dict[str, Any]:
     """The rounds that follow the last of these clicks, for the page."""
-    start, steps = steps_after(clicks)
-    end = steps[-1].world
+    deck = deck_after(clicks)
+    start, end = deck.start, deck.world(deck.last)
     up = {address: machine.up for address, machine in end.machines.items()}
     result = _result(end, untouched=not clicks)
     meanwhile = (clicks and _meanwhile(start, end, clicks[-1])) or result
-    return export_deck(Deck(start, steps)) | {"up": up, "meanwhile": meanwhile, "result": result}
+    return export_deck(deck) | {"up": up, "meanwhile": meanwhile, "result": result}
 
 
 def _meanwhile(start: World, end: World, clicked: Address) -> str:

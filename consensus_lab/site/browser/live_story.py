@@ -1,40 +1,52 @@
-"""A story that continues as the reader chooses, by rounds on the board or by single steps.
+"""A story or a free board that continues as the reader chooses, by rounds on the board or by single steps.
 
-Every answer that changes a run has the whole run, in the formats in which the site's build writes a figure. So the page
-shows it with the same player, and knows nothing of protocols.
+The answers have the formats in which the site's build writes a figure. So the page shows them with the same player, and
+knows nothing of protocols.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from consensus_lab.board.deck import Telling, continuation, telling_of
-from consensus_lab.board.svg.export import export_deck
+from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
+from consensus_lab.board.deck import Telling, telling_of
+from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.language.sentences import in_clauses
+from consensus_lab.language.sentences import in_clauses, tr, translated
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
+from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
+from consensus_lab.scenarios.free_run import free_run
 from consensus_lab.scenarios.further_requests import requests_for
-from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.saved_scenario import scenario_text
+from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
-from consensus_lab.sim.pickers import Picker, steps_of
+from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldStep, WorldTrace
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.site.browser.editable_rules import Editable, editable_rules, listed
 from consensus_lab.site.browser.edited_rules import Edits, line_in_rule
-from consensus_lab.site.browser.offers import offers_in
-from consensus_lab.site.browser.runs import Place, Run
+from consensus_lab.site.browser.offers import experiments_in, offers_in, settings_for
+from consensus_lab.site.browser.origins import Origin
+from consensus_lab.site.browser.runs import Json, Place, Run, Taken, written
 from consensus_lab.site.browser.schedules import search, usual_bound
 
-Json = dict[str, Any]
-Taken = tuple[str, float | None]
-"""A choice as text, and the time at which it was taken (s), if that is known."""
+MOST_STEPS = 20_000
+"""Of one run. Each keeps its world, and a link takes them all again. player/links.js has the same limit."""
+ROUNDS, STEPS = 24, 100
+"""An answer has up to so many rounds and steps on each side of the place in sight."""
+RECENT = 5
+"""A new round is laid out with so many before it."""
 
 
 @cache
 def as_written(name: str) -> tuple[Performance, dict[str, Editable]]:
-    """A story with its own rules, and those of them that may be edited. Raises BadInput for an unknown story."""
+    """A story or a free board, and those of its rules that may be edited. Raises BadInput for an unknown name."""
+    if name in FREE_BOARDS:
+        board = free_board(name)
+        return board.perform(), editable_rules(free_run(name, board.cast).perform())
     performance = load_scenario(name).perform()
     return performance, editable_rules(performance)
 
@@ -50,107 +62,170 @@ class LiveStory:
         self.runs: list[Run] = []
 
     def about(self, taught: Sequence[Sequence[str]]) -> Json:
-        """What the panels offer: the rules to edit, and the faults that a search may add."""
-        return {"rules": listed(self._rules, taught), "kinds": usual_bound(self.story)}
+        """What the panels offer: the rules to edit, the faults that a search may add, and the ways to start anew."""
+        settings = settings_for(self.story.scenario.cast)
+        return {"rules": listed(self._rules, taught), "kinds": usual_bound(self.story), "settings": settings}
 
     def source(self, rule: str) -> str:
         return self._rules[rule].source
 
-    def follow(self, taken: Sequence[Taken] | None = None) -> Json:
-        """Take these choices, or the story's, as far as they are possible, and give the reason if one is not.
+    def follow(self, saved: Json, tell: Callable[[Json], None]) -> Json:
+        """Make a saved run again, or the story's, as far as that is possible, and give the reason if a step is not.
 
-        The narration is about the story's own rules. With others it is left out, and `differs` is the first place at
-        which they have had another effect.
+        With other rules than the story's, `differs` is the first place at which they have had another effect.
         """
-        written = self.story.trace
-        if taken is None:
-            taken = [(str(step.choice), step.now / MICROSECOND) for step in written]
-        start = switched_on(self.edits.cast(self.story.scenario.cast))
-        steps, stopped = self._repeat(start, taken)
-        pairs = enumerate(zip(steps, written, strict=False))
-        same = next((index for index, pair in pairs if not _alike(*pair)), min(len(steps), len(written)))
-        telling = telling_of(self.story)
-        if self.edits:
-            run = Run(start, steps, Telling(telling.title, board=telling.board), 0)
-        else:
-            run = Run(start, steps, telling if same == len(written) else telling.up_to(same), same)
+        origin, taken, own = Origin(**saved.get("origin", {})), saved.get("taken"), self.story.trace
+        taken = list(map(written, own)) if taken is None else taken
+        _refuse_longer(len(taken))
+        scenario = origin.scenario(self.story)
+        start, steps, stopped = self._repeat(scenario, taken, tell)
+        pairs = [] if origin.trial or origin.fresh else list(zip(steps, own, strict=False))
+        same = next((index for index, pair in enumerate(pairs) if not _alike(*pair)), len(pairs))
+        left = max(0, min(saved.get("left", len(steps)), len(steps)))
+        run = Run(origin, start, self._telling(origin, scenario), min(same, left), left)
+        run.extend(steps, [each and written(step) for each, step in zip(taken, steps, strict=False)])
         differs = None
-        if self.edits and same < min(len(steps), len(written)) and steps[same].choice == written[same].choice:
+        if self.edits and not origin.changes and same < len(pairs) and steps[same].choice == own[same].choice:
             differs = {"step": same + 1, "round": run.deck.round_of(same + 1)}
-        return self._shown(run) | {"stopped": stopped, "differs": differs}
+        return self._shown(run, differs or {"step": len(steps)}) | {"stopped": stopped, "differs": differs}
 
-    def _repeat(self, world: World, taken: Sequence[Taken]) -> tuple[list[WorldStep], Json | None]:
-        steps: list[WorldStep] = []
-        for text, seconds in taken:
+    def _telling(self, origin: Origin, scenario: Scenario) -> Telling:
+        """The narration is about the story's own rules and cast. With others it is left out."""
+        if not self.edits and not any(origin):
+            return telling_of(self.story)
+        return Telling(scenario.title, board=scenario.board, picker=scenario.picker())
+
+    def _repeat(
+        self, scenario: Scenario, taken: Sequence[Taken], tell: Callable[[Json], None] = lambda progress: None
+    ) -> tuple[World, list[WorldStep], Json | None]:
+        start = world = switched_on(self.edits.cast(scenario.cast))
+        steps, picker = list[WorldStep](), scenario.picker()
+        for each in taken:
+            text, seconds = each or ("", None)
             at = None if seconds is None else round(seconds * MICROSECOND)
             try:
-                steps.append(world.step(read_choice(text, world, self.words, by_name=True), at))
+                pick = (read_choice(text, world, self.words, by_name=True), at) if each else next_pick(world, picker)
+                if pick is None:
+                    raise BadChoice(why_nothing(world))
+                steps.append(world.step(*pick))
             except (Impossible, BadChoice, RuleFailed) as error:
                 reason = error.reason if isinstance(error, Impossible) else str(error)
-                return steps, {"choice": text, "why": in_clauses(reason), "line": line_in_rule(error)}
+                return start, steps, {"choice": text or "…", "why": in_clauses(reason), "line": line_in_rule(error)}
             world = steps[-1].world
-        return steps, None
+            if len(steps) % 500 == 0:
+                tell({"done": len(steps), "count": len(taken)})
+        return start, steps, None
 
-    def take(self, number: int, place: Place, text: str | None) -> Json | None:
+    def take(self, number: int, place: Place, text: str | None) -> Json:
         """Take one choice at this place of a run. Without a text, take the round or the step that happens by itself.
 
-        None if nothing does.
+        If nothing does, the answer has only the reason, as `nothing`.
         """
-        run = self.runs[number]
-        way = run.way_to(place)
-        world, picker = run.after(way), self.story.scenario.picker()
+        run = self.runs[number].up_to(place)
+        world = run.after(run.steps)
         if text is not None:
-            steps = [world.step(read_choice(text, world, self.words))]
-        else:  # a single step also reports the error that has ended a round before its first step
-            steps = (_next_round(world, picker) if "round" in place else []) or list(steps_of(world, picker, steps=1))
-        if not steps:
-            return None
-        if not run.ends_at(place):
-            run = run.branch(way)
-        then = {"round": run.deck.last + 1, "step": len(run.steps) + 1}
+            choice = read_choice(text, world, self.words)
+            if isinstance(choice, Submit):
+                return self._tried(run, submitted(choice, world), place)
+            steps = [world.step(*pick) for pick in leave_story(world)]
+            steps.append((steps[-1].world if steps else world).step(choice))
+        elif "round" in place:
+            steps = next_round(run.deck)
+        else:
+            steps = [world.step(*pick)] if (pick := next_pick(world, run.deck.picker)) else []
+        return self._grown(run, steps, place) if steps else {"nothing": why_nothing(world)}
+
+    def experiment(self, number: int, place: Place, text: str, node: str | None) -> Json:
+        """Carry out the experiment of this name. With a node, `text` is a line that was typed for it."""
+        run = self.runs[number].up_to(place)
+        if node is not None:
+            return self._tried(run, typed(text, node, run.start, run.steps), place)
+        return self._tried(run, {each.name: each for each in experiments(run.start, run.steps)}[text], place)
+
+    def _tried(self, run: Run, wanted: Experiment, place: Place) -> Json:
+        """An experiment at the end of a run. One that needs another cast makes a new run."""
+        leaving = [str(pick.choice) for pick in leave_story(run.after(run.steps))]
+        start, kept, new = carry_out(wanted._replace(choices=(*leaving, *wanted.choices)), run.start, run.steps)
+        steps, before = [*kept, *new], len(kept)
+        if wanted.parameters:
+            origin = run.origin._replace(changes={**run.origin.changes, **dict(wanted.parameters)})
+            scenario = origin.scenario(self.story)
+            if self.edits.marks:  # the new cast has the protocol's own classes
+                start, steps, _ = self._repeat(scenario, list(map(written, steps)))
+            run = Run(origin, start, self._telling(origin, scenario), 0, min(before, run.left)).extend(steps[:before])
+        back = [wanted.refusal, tr("So this branch begins before that.")] if wanted.refusal else []
+        return self._grown(run, steps[before:], place) | {"note": " ".join([*back, wanted.note]).strip()}
+
+    def _grown(self, run: Run, steps: Sequence[WorldStep], place: Place) -> Json:
+        since, at = len(run.steps) * (run in self.runs), run.deck.last + bool(steps)
+        _refuse_longer(len(run.steps) + len(steps))
         run.extend(steps)
-        return self._shown(run) | {"place": then | {"round": min(then["round"], run.deck.last)}}
+        then = {"round": at} if "round" in place else {"step": len(run.steps)}
+        shown = self._shown(run, then, since, RECENT)
+        return shown | {"offers": self.offers(shown["run"], then), "idle": run.deck.rounds[at].opener == "idle"}
 
     def offers(self, number: int, place: Place) -> Json:
         """What the reader can do at this place of a run."""
         run = self.runs[number]
         way = run.way_to(place)
-        world = run.after(way)
-        return offers_in(world, requests_for(world, self.story.trace, way, self.words))
+        world, scripted = run.after(way), () if run.origin.fresh or run.origin.trial else self.story.trace
+        return offers_in(world, requests_for(world, scripted, way, self.words)) | experiments_in(run.start, way)
 
-    def way(self, number: int, place: Place) -> list[str]:
-        """The choices that lead to this place, for a link."""
-        return [str(step.choice) for step in self.runs[number].way_to(place)]
+    def view(self, number: int, place: Place) -> Json:
+        """What the page needs to show another place of a run."""
+        return self._shown(self.runs[number], place, len(self.runs[number].steps), 2 * RECENT)
+
+    def text(self, number: int, place: Place) -> str:
+        """The run up to this place as a scenario file."""
+        if self.edits:
+            raise BadInput(tr("A scenario file cannot hold your rules. Copy a link, which can."))
+        run = self.runs[number].up_to(place)
+        told = run.telling
+        return scenario_text(told.title, run.start, run.steps, told.captions, folds=told.folds, board=told.board)
 
     def search(self, number: int, place: Place, bound: Mapping[str, Any], tell: Callable[[Json], None]) -> Json:
         """Search every schedule within a bound from this place on. A counterexample is one more run."""
         run = self.runs[number]
-        found = search(self.story, run.start, run.way_to(place), bound, tell)
+        way, story, origin = run.way_to(place), self.story, run.origin
+        if self.edits and not way:  # a rule is judged by its figure, whatever run is in sight
+            origin = Origin()
+        elif origin.trial or origin.fresh or origin.changes or not story.trace:
+            story = replace(story, scenario=origin.scenario(story), trace=WorldTrace(run.steps), violations=())
+        found = search(story, run.start, way, bound, tell, self.edits)
         answer: Json = {"ruling": found.ruling, "headline": found.headline, "details": found.details}
         if found.counterexample is None:
             return answer
         cast, steps = found.counterexample
-        start = switched_on(cast)
-        again, _ = self._repeat(start, [(str(step.choice), None) for step in steps])
-        broken = Run(start, again[: found.given], Telling(run.telling.title, board=run.telling.board), 0)
-        given = {"round": broken.deck.last, "step": len(broken.steps)}
-        broken.extend(again[found.given :])
-        return answer | self._shown(broken) | {"place": given}
+        origin = Origin(found.cast_name, found.board) if found.cast_name else origin
+        origin = origin._replace(claims=[claim.name for claim in cast.invariants])
+        scenario = origin.scenario(self.story)
+        start, again, _ = self._repeat(scenario, list(map(written, steps)))
+        telling = self._telling(origin, scenario)._replace(captions={len(again): [found.headline]})
+        broken = Run(origin, start, telling, len(again), len(again))
+        broken.extend(again[: found.given]).extend(again[found.given :])
+        return answer | self._shown(broken, {"step": found.given})
 
-    def _shown(self, run: Run) -> Json:
+    def _shown(self, run: Run, place: Place, since: int = 0, reach: int = ROUNDS) -> Json:
+        """The run around a place. The page has the first `since` choices already, and the board needs no frames."""
         if run not in self.runs:
             self.runs.append(run)
-        deck = export_deck(run.deck)
-        for one in deck["rounds"]:  # nobody is asked here, but a question still ends its round, as in the figure
-            one["question"] = None
-        return {"run": self.runs.index(run), "data": run.frames(self.story), "deck": deck}
+        deck, count = run.deck, len(run.steps)
+        at = min(place["round"], deck.last) if "round" in place else deck.round_of(place["step"])
+        step, around = (deck.cursor_of(at), 0) if "round" in place else (min(place["step"], count), STEPS)
+        return {
+            "run": self.runs.index(run),
+            "title": translated(run.telling.title),
+            "saved": run.saved(since),
+            "since": since,
+            "place": {"round": at, "step": step},
+            "deck": run.pictures(max(0, at - reach), min(at + reach, deck.last)),
+            "data": run.frames(self.story, max(0, step - around), min(step + around, count)),
+        }
 
 
-def _next_round(world: World, picker: Picker) -> list[WorldStep]:
-    """One round and no more, so that the reader stays at the end of the run, where a choice needs no new branch."""
-    ahead = Run(world, continuation(world, picker, most=60), Telling(), 0)
-    shown = next((at for at, one in enumerate(ahead.deck.rounds) if one.shown), ahead.deck.last)
-    return ahead.way_to({"round": shown})
+def _refuse_longer(steps: int) -> None:
+    if steps > MOST_STEPS:
+        raise BadInput(tr("A run in the browser has at most {most} steps. Go back, or start anew.", most=MOST_STEPS))
 
 
 def _alike(one: WorldStep, other: WorldStep) -> bool:

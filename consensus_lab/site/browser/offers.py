@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import Links
+from consensus_lab.kernel import Cast, Links
+from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
-from consensus_lab.sim import Choice, World
+from consensus_lab.scenarios.catalogue import settings_of
+from consensus_lab.scenarios.free.boards import anew, size_of, variants
+from consensus_lab.scenarios.free.experiments import experiments, newcomer
+from consensus_lab.scenarios.free.typed import examples, receivers
+from consensus_lab.sim import Choice, World, WorldStep
 from consensus_lab.sim.faults import MOST_SPLIT, Crash, Cut, Heal, HealAll, Partition, Reset
 from consensus_lab.sim.moves import Fire, OfEnvelope, Submit, distinct
 from consensus_lab.sim.network import Envelope
@@ -36,6 +40,29 @@ def offers_in(world: World, requests: Sequence[Submit]) -> Json:
     return {"offers": offers, "flight": list(map(_in_flight, flight))}
 
 
+def experiments_in(start: World, way: Sequence[WorldStep]) -> Json:
+    """What can be done besides choices, and who takes a typed line."""
+    world = way[-1].world if way else start
+    possible = [each for each in experiments(start, way) if not each.refusal or each.keep is not None]
+    nodes = {node: node for node in receivers(world)}
+    if added := newcomer(world.cast):
+        nodes[added] = tr("{node} (new)", node=added)
+    return {
+        "experiments": {each.name: each.text for each in possible},
+        "receivers": nodes,
+        "examples": examples(world.cast),
+    }
+
+
+def settings_for(cast: Cast) -> Json:
+    """How a run can start anew: the number of nodes, and the values of each variant, with the cast's own first."""
+    cast = anew(cast).cast
+    size, own, values = size_of(cast), dict(cast_words(settings_of(cast))), dict[str, list[str]]()
+    for word, _, value in (each.partition("=") for each in variants(cast)):
+        values.setdefault(word, [own[word]]).append(value)
+    return {"size": size and size._asdict(), "variants": values}
+
+
 def _isolations(world: World) -> list[Partition]:
     """Each node alone against the others, where a world has too many nodes to list every partition."""
     nodes = frozenset(world.machines)
@@ -54,10 +81,12 @@ def _offer(choice: Choice, world: World) -> Json:
         return entry | {"message": choice.envelope(world).serial}
     if isinstance(choice, Cut | Heal | Reset):
         return entry | {"node": choice.sender, "fine": not isinstance(choice, Heal)}
+    if isinstance(choice, Partition):
+        alone = [node for side in choice.sides if len(side) == 1 for node in side]
+        return entry | {"network": True, "fine": not alone, "alone": alone}
     if choice.actor is None:
-        return entry | {"network": True, "fine": isinstance(choice, Partition) and min(map(len, choice.sides)) > 1}
-    entry |= {"node": choice.actor, "fine": choice.verb == "sync" or (isinstance(choice, Crash) and choice.torn)}
-    return entry | ({"request": render(choice.request)} if isinstance(choice, Submit) else {})
+        return entry | {"network": True}
+    return entry | {"node": choice.actor, "fine": choice.verb == "sync" or (isinstance(choice, Crash) and choice.torn)}
 
 
 def _entry(choice: Choice, words: str) -> Json:

@@ -21,7 +21,7 @@ SENTENCES = {"captions", "closing", "violations", "why"}
 
 
 def answer(question: str, tell: Callable[[str], None]) -> str:
-    """The answer. During a search, `tell` is called with the progress."""
+    """The answer. During a search or a long replay, `tell` is called with the progress."""
     try:
         found = _answer(json.loads(question), lambda progress: tell(json.dumps(progress)))
         if isinstance(found, dict) and "data" in found:
@@ -70,17 +70,23 @@ def _answer(question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) ->
     with story.edits.in_force():
         match question["ask"]:
             case "open":
-                followed = story.follow(question.get("taken")) | story.about(question.get("taught", ()))
+                followed = story.follow(question, tell) | story.about(question.get("taught", ()))
                 _stories[figure] = story  # only now: if a rule has a mistake, the last story continues
                 return followed
             case "follow":
-                return story.follow(question["taken"])
+                return story.follow(question, tell)
             case "take":
                 return story.take(question["run"], question["place"], question["choice"])
             case "offers":
                 return story.offers(question["run"], question["place"])
             case "way":
-                return story.way(question["run"], question["place"])
+                return story.runs[question["run"]].up_to(question["place"]).saved()
+            case "view":
+                return story.view(question["run"], question["place"])
+            case "text":
+                return story.text(question["run"], question["place"])
+            case "experiment":
+                return story.experiment(question["run"], question["place"], question["text"], question.get("node"))
             case "search":
                 return story.search(question["run"], question["place"], question["bound"], tell)
             case unknown:

@@ -99,7 +99,7 @@
     event(frame, row) {
       const { tops } = this.place.rows;
       const y = tops[row].middle;
-      this.add(row, "text", { class: "tp-number", x: 4, y: y + 4 }, String(row + 1));
+      this.add(row, "text", { class: "tp-number", x: 4, y: y + 4 }, String(this.story.first + row + 1));
       const label = this.place.labels[row], text = this.place.badges[row];
       if (!frame.node || ["duplicate", "delay", "reset"].includes(frame.verb)) return this.band(row, y, label);
       const x = this.place.lanes.get(frame.node), first = frame.node === this.place.first;

@@ -26,6 +26,7 @@
       if (turn !== this.turn) return;
       if ("round" in place) this.onBoard(now, before, place); else this.onDiagram(now);
       this.list(now, LISTED);
+      this.laboratory.panel.offer(now);
     }
 
     // An arrow that has arrived in this round was in flight before it. To lose it, the run branches there.
@@ -66,7 +67,7 @@
         lab.element("span", "", now.flight.length ? lab.tr("In flight:") : lab.tr("No message is in flight.")),
         ...now.flight.slice(0, most).map((message) => this.handle("lab-message", `${message.from} → ${message.to} ${message.label}`, of(now, message.id), heading(message))),
       ];
-      if (now.flight.length > most) parts.push(lab.action("", lab.tr("{count} more", { count: now.flight.length - most }), () => this.list(now, Infinity)));
+      if (now.flight.length > most) parts.push(lab.action("", lab.tr("{count} more", { count: now.flight.length - most }), () => { this.list(now, Infinity); this.row.children[parts.length - 1].focus(); }));
       this.row.replaceChildren(...parts);
     }
 
@@ -85,8 +86,10 @@
       const open = (event) => {
         event.preventDefault();
         event.stopPropagation();
-        this.player.stop();
-        lab.openMenu(laboratory.figure, element, offers, name, (choice) => laboratory.choose(choice, place));
+        lab.openMenu(laboratory.figure, element, offers, name, (choice) => {
+          this.player.focusPicture(); // the menu that had the focus is gone
+          laboratory.choose(choice, place);
+        });
       };
       element.onclick = can ? open : null;
       element.onkeydown = can ? (event) => { if (event.key === "Enter" || event.key === " ") open(event); } : null;

@@ -4,7 +4,7 @@
 (function (lab) {
   "use strict";
 
-  const ROUND = 1000, PER_LETTER = 18; // milliseconds: a longer sentence gets more time
+  const ROUND = 700, PER_LETTER = 14; // milliseconds: a longer sentence gets more time
 
   class Cluster {
     constructor(box) {

@@ -1,154 +1,240 @@
 // A figure that a reader takes over: the picture takes choices, every other choice is a branch, and each run is kept.
-// Python has the runs (consensus_lab/site/browser/live_story.py), and sends each of them whole for the player to show.
+// Python has the runs (consensus_lab/site/browser/live_story.py), and sends the part of one that the player is to show.
 (function (lab) {
   "use strict";
 
   const TAKE = lab.tr("Take over here");
+  const HIDDEN = 20; // pixels of the picture that may be above the window
 
   class Laboratory {
     constructor(player) {
       this.player = player;
       this.figure = player.closest("figure");
+      this.story = player.dataset.story;
+      this.free = this.figure.classList.contains("playground");
       this.edits = {}; // the reader's rules: {"Acceptor.promise": source}
       this.button = lab.action("lab-take", TAKE, () => this.take());
       this.button.title = lab.tr("Runs the simulator in your browser. The first time 7 MB are loaded.");
+      this.note = lab.element("div", "lab-note");
+      this.note.setAttribute("role", "status");
       player.querySelector(".tp-tools").append(this.button);
-      player.addEventListener("shown", () => { lab.closeMenu(); if (this.branch) this.trying(() => this.handles.renew()); });
+      player.querySelector(".tp-controls").after(this.note);
+      player.addEventListener("shown", () => { lab.closeMenu(this.figure); if (this.branch) this.trying(() => this.handles.renew()); });
+      this.figure.addEventListener("pointerdown", () => { this.pressed = true; });
+      for (const end of ["pointerup", "pointercancel", "change"]) addEventListener(end, () => { this.pressed = false; });
     }
 
     get branch() { return this.branches && this.branches[this.on]; }
 
-    get story() { return this.player.dataset.story; }
-
     // What is in sight, as Python names it.
-    get place() { return this.player.view === "board" ? { round: this.player.round } : { step: this.player.position }; }
+    get place() { return this.player.onBoard ? { round: this.player.round } : { step: this.player.position }; }
 
-    async take() {
+    // Whether the reader is about to choose something. A run that plays waits then, or the choice would vanish.
+    get held() {
+      return this.pressed || Boolean(this.figure.querySelector(".lab-menu, svg :focus-visible, .lab-handles :focus-visible, .lab-line:focus:not(:placeholder-shown)"));
+    }
+
+    // Starts Python with the story in sight, or with a run {story, edits, origin, taken, left}. Promises whether it has.
+    async take(run) {
+      const { story = this.story, edits = {}, ...saved } = run || {}, done = lab.showLoading(this.note);
       this.player.stop();
-      this.button.textContent = lab.tr("Starting Python …");
       this.button.disabled = true;
       try {
-        const { taken, edits } = this.linked || { taken: null, edits: {} };
-        const { cover } = this.player;
-        await this.open(taken, edits, this.linked ? null : this.place);
-        this.panel.schedules.fromHere.checked = !cover; // the cover shows a late round, and the reader has not chosen it
+        await this.open(saved, edits, run ? null : this.place, story);
+        done();
         this.button.remove();
-        this.note?.remove();
-        this.player.focusPicture();
+        if (!this.free) this.player.focusPicture();
+        return true;
       } catch (error) {
-        this.button.textContent = TAKE;
+        done();
         this.button.disabled = false;
-        this.refuse(error.message);
+        if (run?.taken && "line" in error) this.refuseLink(error.message);
+        else this.note.textContent = lab.tr("The simulator does not start here: {reason}. On your own machine: consensus-lab play {story}", { reason: error.message, story });
+        return false;
       }
     }
 
-    refuse(reason) {
-      if (!this.note) {
-        this.note = lab.element("p", "lab-note");
-        this.player.querySelector(".tp-controls").after(this.note);
-      }
-      this.note.textContent = lab.tr("The simulator does not start here: {reason}. On your own machine: consensus-lab play {story}", { reason, story: this.story });
-    }
+    refuseLink(reason) { this.note.textContent = lab.tr("This link cannot be opened. {reason}", { reason }); }
 
     send(question, options) {
       const edited = Object.keys(question.edits || this.edits).length > 0;
       return lab.python.ask({ figure: this.figure.id, story: this.story, ...question }, { edited, ...options });
     }
 
-    // Asks about the run in sight. A Python that had to be started again is first told the rules and that run.
-    async ask(question, options) {
-      const { branch } = this;
+    // A Python that had to be started again is first told the rules, and then the run that it is asked about.
+    async remind(branch) {
       await lab.python.start();
       const { life } = lab.python;
       if (this.life !== life) await this.send({ ask: "open", edits: this.edits, taken: [] });
       this.life = life;
-      if (branch.life !== life) {
-        Object.assign(branch, kept(await this.send({ ask: "follow", taken: takenIn(branch) })));
-        if (branch === this.branch) this.put(this.on, { step: this.player.position });
-      }
-      return this.send({ run: branch.run, place: this.place, ...question }, options);
+      if (branch.life === life) return;
+      const step = this.player.position;
+      keep(branch, await this.send({ ask: "follow", ...branch.saved }));
+      if (branch === this.branch) this.put(this.on, { step });
+    }
+
+    // Asks about the run in sight. Python numbers its runs anew at each `open`, so one question waits for the other.
+    ask(question, options) {
+      const { branch, place } = this;
+      return this.inTurn(async () => {
+        if (!this.branches.includes(branch)) throw new DOMException("", "AbortError");
+        await this.remind(branch);
+        return this.send({ run: branch.run, place, ...question }, options);
+      });
+    }
+
+    inTurn(act) {
+      const done = Promise.resolve(this.turn).then(act);
+      this.turn = done.catch(() => {});
+      return done;
     }
 
     // What goes wrong is said below the picture.
     async trying(act) {
       try { return await act(); }
-      catch (error) { return this.say(error.message, error.line); }
+      catch (error) { return error.name === "AbortError" ? undefined : this.say(error.message, error.line); }
     }
 
-    // Takes these steps, or the story's, by these rules.
-    async open(taken, edits, place) {
-      const answer = await this.send({ ask: "open", edits, taken, taught: lab.taught(this.figure) });
-      const { stopped, differs } = answer, edited = Object.keys(edits).length > 0;
-      this.life = lab.python.life;
-      this.edits = edits;
-      this.wanted = stopped ? taken || this.wanted : null; // tried again after the next change of a rule
-      this.branches = [{ name: edited ? lab.tr("with your rules") : lab.tr("the story"), ...kept(answer) }];
-      this.on = 0;
-      this.handles ||= new lab.Handles(this);
-      this.panel ||= new lab.Panel(this, answer);
-      this.panel.editor.mark();
-      this.panel.schedules.show();
-      this.put(0, differs || (stopped ? null : place));
-      if (!stopped?.line) this.panel.reveal();
-      if (stopped?.line) this.say(stopped.why, stopped.line);
-      else if (differs) this.say(lab.tr("Here your rule first makes a difference. Go on to see what follows."));
-      else if (stopped) this.say(lab.tr("From here on it goes another way: '{choice}' is not possible. {why}", stopped));
-      else this.say(edited ? lab.tr("Your rule is in force. Step through the run, or check every schedule.") : "");
+    // Takes the steps of a saved run, or the story's, by these rules.
+    open(saved, edits, place, story = this.story) {
+      return this.inTurn(async () => {
+        const answer = await this.send({ ...saved, ask: "open", story, edits, taught: lab.taught(this.figure) });
+        const { stopped, differs } = answer, edited = Object.keys(edits).length > 0, other = story !== this.story || !this.panel;
+        const own = this.free ? lab.tr("first run") : saved.taken ? lab.tr("your run") : lab.tr("the story");
+        this.player.stop();
+        this.wanted = stopped ? saved : null; // tried again after the next change of a rule
+        Object.assign(this, { story, edits, life: lab.python.life, on: 0, branches: [keep({ name: edited ? lab.tr("with your rules") : own, isStory: !saved.taken }, answer)] });
+        this.handles ||= new lab.Handles(this);
+        this.panel ||= new lab.Panel(this);
+        if (other) this.panel.fill(answer);
+        this.panel.editor.mark();
+        this.panel.schedules.show();
+        this.put(0, differs || (stopped ? null : place));
+        if (!stopped?.line && (edited || !this.free)) this.panel.reveal();
+        if (stopped?.line) this.say(stopped.why, stopped.line);
+        else if (differs) this.say(lab.tr("Here your rule first makes a difference. Go on to see what follows."));
+        else if (stopped) this.say(lab.tr("From here on it goes another way: '{choice}' is not possible. {why}", stopped));
+        else if (edited) this.say(lab.tr("Your rule is in force. Step through the run, or check every schedule."));
+        else this.say(saved.taken?.length && !place ? lab.tr("The saved run ends here. Step back to see what happened, or go on from here.") : "");
+      });
     }
 
     // Shows a branch at a place, or at its end.
     put(on, place) {
       this.on = on;
-      const { data, deck } = this.branch, last = deck.rounds.length - 1;
-      const round = Math.min(place ? place.round ?? deck.round_of[place.step] ?? last : last, last);
-      const step = Math.min(place?.step ?? deck.rounds[round].cursor, data.frames.length);
-      this.player.tell(data, step, deck, round);
+      const { branch, player } = this, { data, deck } = branch;
+      const at = { ...(place || { round: deck.rounds.length - 1, step: data.total }) };
+      if ("round" in at) at.round = Math.min(at.round, deck.rounds.length - 1);
+      if ("step" in at) at.step = Math.min(at.step, data.total);
+      const needed = "round" in at && (player.onBoard || !("step" in at)) ? { round: at.round } : { step: at.step };
+      if (this.fetches(needed, () => this.put(on, at))) return;
+      player.tell(data, at.step ?? deck.rounds[at.round].cursor, deck, at.round ?? data.round_of[at.step - data.first]);
       this.panel.tabs();
+    }
+
+    // Whether Python must send this place first; `then` is called when it has. While the slider is dragged, the last wish counts.
+    fetches(place, then) {
+      const { branch } = this;
+      this.wish = branch && !has(branch, place) ? then : null;
+      if (!this.wish || this.fetching) return Boolean(this.wish);
+      this.fetching = this.trying(async () => keep(branch, await this.ask({ ask: "view", place }))).then((came) => {
+        this.fetching = null;
+        if (came === this.branch && this.wish) this.player.load(branch.data, branch.deck);
+        if (came || branch !== this.branch) this.wish?.();
+      });
+      return true;
     }
 
     say(text, line) { this.panel?.say(text, line); }
 
-    // Takes a choice; without one, what happens by itself. In the middle of a run it begins a new branch.
-    async choose(choice, place = this.place) {
-      if (this.choosing) return; // a key that is held down
-      if (choice && this.branch.data.frames[place.step]?.choice === choice) { this.player.go(place.step + 1); return; }
-      this.choosing = true;
-      await this.trying(async () => {
-        const answer = await this.ask({ ask: "take", choice, place });
-        if (!answer) return this.say(lab.tr("Nothing more happens by itself."));
-        this.wanted = null;
-        this.panel.schedules.fromHere.checked = true;
-        const on = this.branches.findIndex(({ run, life }) => run === answer.run && life === lab.python.life);
-        if (on >= 0) Object.assign(this.branches[on], kept(answer));
-        else this.branches.push({ name: lab.tr("branch {number}", { number: this.branches.length }), ...kept(answer) });
-        this.put(on >= 0 ? on : this.branches.length - 1, answer.place);
-        if (choice) this.player.focusPicture(); // the menu that had the focus is gone
-        return this.say("");
+    // Takes a choice. In the middle of a run it begins a new branch.
+    choose(choice, place = this.place) {
+      const { data } = this.branch;
+      if (data.frames[place.step - data.first]?.choice === choice) return this.player.go(place.step + 1);
+      return this.change({ ask: "take", choice, place });
+    }
+
+    // The same protocol from its start, as one more branch.
+    anew(nodes, variants) {
+      const name = [lab.tr("anew"), nodes, ...variants].filter(Boolean).join(" · ");
+      return this.change({ ask: "follow", origin: { fresh: true, nodes, variants }, taken: [] }, name);
+    }
+
+    // Does what the reader has chosen, and promises whether that was possible. A run that plays goes on from there.
+    async change(question, name) {
+      if (this.changing) return false; // a double click
+      this.changing = true;
+      const done = await this.trying(async () => {
+        const answer = await this.ask(question);
+        this.put(this.kept(answer, name), answer.place);
+        this.say(answer.note || "");
+        const isAbove = this.player.getBoundingClientRect().top < -HIDDEN; // on a phone the buttons are far below the picture
+        if (isAbove && !document.activeElement.matches("button:focus-visible")) this.player.scrollIntoView();
+        if (this.player.timer) this.player.tick();
+        return true;
       });
-      this.choosing = false;
+      this.changing = false;
+      return Boolean(done);
+    }
+
+    // Takes the round or the step that happens by itself at the end of a run. Promises Python's answer.
+    goOn() {
+      const { branch, player } = this, { place, timer } = player;
+      this.going ||= this.trying(async () => { // a key that is held down asks only once
+        const answer = await this.ask({ ask: "take", choice: null });
+        if (answer.nothing) { this.say(answer.nothing); return answer; }
+        const on = this.kept(answer), waits = timer && (this.held || !player.timer);
+        if (branch !== this.branch) return answer;
+        if (place === player.place && !waits && !this.changing) this.put(on, answer.place); else player.load(branch.data, branch.deck);
+        return answer;
+      }).finally(() => { this.going = null; });
+      return this.going;
+    }
+
+    // The number of the branch that an answer is about, which may be a new one.
+    kept(answer, name = lab.tr("branch {number}", { number: this.branches.length })) {
+      let on = this.branches.findIndex(({ run, life }) => run === answer.run && life === lab.python.life);
+      if (on < 0) on = this.branches.push({ name }) - 1;
+      keep(this.branches[on], answer).isStory = false;
+      this.wanted = null;
+      return on;
     }
 
     edit(edits) {
-      return this.trying(() => this.open(this.wanted || takenIn(this.branch), edits, this.wanted ? null : this.place));
+      const saved = this.wanted || (this.branch.isStory ? {} : this.branch.saved);
+      return this.trying(() => this.open(saved, edits, this.wanted ? null : this.place));
     }
 
     // A counterexample is one more branch. It opens where it leaves the run in sight.
     async search(bound, fromHere, tell) {
+      this.player.stop();
       const answer = await this.ask({ ask: "search", bound, ...(fromHere ? {} : { place: { step: 0 } }) }, { tell });
       if (answer.data) {
-        this.branches.push({ name: lab.tr("counterexample"), ...kept(answer) });
-        this.put(this.branches.length - 1, answer.place);
-        this.say(lab.tr("This run breaks the claim."));
+        const breaks = answer.ruling === "falsified";
+        this.put(this.kept(answer, breaks ? lab.tr("counterexample") : lab.tr("with your rules")), answer.place);
+        this.say(breaks ? lab.tr("This run breaks the claim.") : "");
         this.panel.reveal();
-        this.player.act("play");
+        this.player.play(false);
       }
       return answer;
     }
   }
 
-  function kept({ run, data, deck }) { return { run, data, deck, life: lab.python.life, offers: new Map() }; }
+  // Adds an answer to what the page knows of a branch. The rounds that were never sent are holes in their list.
+  function keep(branch, { run, title, saved, since, data, deck, place, offers }) {
+    if (branch.life !== lab.python.life) Object.assign(branch, { deck: { rounds: [] }, saved: { taken: [] }, offers: new Map() });
+    branch.deck.rounds.length = deck.last + 1;
+    deck.rounds.forEach((round, index) => { branch.deck.rounds[deck.first + index] = round; });
+    if (offers) branch.offers.set(JSON.stringify(data.frames.length ? { step: place.step } : { round: place.round }), offers);
+    const taken = branch.saved.taken.slice(0, since).concat(saved.taken);
+    return Object.assign(branch, { run, title, data, saved: { ...saved, taken }, life: lab.python.life });
+  }
 
-  function takenIn(branch) { return branch.data.frames.map((frame) => [frame.choice, frame.time]); }
+  function has({ deck, data }, { round, step }) {
+    if (step === undefined) return round in deck.rounds;
+    const { first, total } = data, last = first + data.frames.length;
+    return (first < step || !first) && (step < last || last === total) && data.round_of[step - first] in deck.rounds;
+  }
 
   function action(className, text, act) {
     const made = Object.assign(lab.element("button", className, text), { type: "button" });

@@ -44,5 +44,19 @@
     watch.observe(element);
   }
 
-  Object.assign(lab, { fetchStory, fetchRounds, receive, whenNear });
+  // Shows in `holder` how far Python has come, until the function that it returns is called.
+  function showLoading(holder) {
+    const bar = Object.assign(lab.element("progress"), { ariaLabel: lab.tr("Starting Python …") }), amount = lab.element("span");
+    const megabytes = (bytes) => (bytes / 1e6).toFixed(1);
+    const show = ({ detail: { loaded, total } }) => {
+      if (loaded < total) bar.value = loaded / total; else bar.removeAttribute("value");
+      amount.textContent = loaded < total ? `${megabytes(loaded)} / ${megabytes(total)} MB` : "";
+    };
+    amount.setAttribute("aria-hidden", "true"); // a screen reader would say each change
+    holder.replaceChildren(lab.tr("Starting Python …"), bar, amount);
+    addEventListener("python-progress", show);
+    return () => { removeEventListener("python-progress", show); holder.replaceChildren(); };
+  }
+
+  Object.assign(lab, { showLoading, fetchStory, fetchRounds, receive, whenNear });
 })(window.ConsensusLab = window.ConsensusLab || {});

@@ -5,8 +5,9 @@
 
   let open = null; // {box, opener}
 
-  function closeMenu() {
-    if (open) open.box.remove();
+  function closeMenu(within = document) {
+    if (!within.contains(open?.box ?? null)) return;
+    open.box.remove();
     open = null;
   }
 
@@ -16,7 +17,7 @@
     return made;
   }
 
-  // Offers that are `fine` wait behind "more". Where a request is offered, the reader may also type one.
+  // Offers that are `fine` wait behind "more".
   function openMenu(figure, opener, offers, name, choose) {
     closeMenu();
     const box = lab.element("div", "lab-menu");
@@ -25,27 +26,18 @@
     box.setAttribute("aria-label", name);
     const take = (choice) => { closeMenu(); choose(choice); };
     const entry = (offer) => Object.assign(item(offer.fault ? "lab-fault" : "", offer.words, () => take(offer.choice)), { title: offer.choice });
-    const fine = offers.filter((offer) => offer.fine).map(entry), request = offers.find((offer) => offer.request);
+    const fine = offers.filter((offer) => offer.fine).map(entry);
     box.append(lab.element("strong", "", name), ...offers.filter((offer) => !offer.fine).map(entry));
-    if (request) fine.push(typed(request, take));
     const more = item("lab-more", lab.tr("more …"), (event) => {
       event.stopPropagation();
       more.replaceWith(...fine);
-      (fine[0].querySelector("input") || fine[0]).focus();
+      fine[0].focus();
     });
     if (fine.length) box.append(more);
     figure.append(box);
     place(box, figure, opener.querySelector("text") || opener);
     box.querySelector("button").focus({ preventScroll: true });
     box.addEventListener("keydown", (event) => move(box, event));
-  }
-
-  function typed({ node, request }, take) {
-    const form = lab.element("form", "lab-typed"), field = Object.assign(lab.element("input"), { value: request, spellcheck: false });
-    field.setAttribute("aria-label", lab.tr("A request of your own"));
-    form.append(field, Object.assign(lab.element("button", "", lab.tr("ask this")), { type: "submit" }));
-    form.addEventListener("submit", (event) => { event.preventDefault(); take(`submit ${node} ${field.value}`); });
-    return form;
   }
 
   // Below what was clicked, or above it where the figure ends too soon.
@@ -57,7 +49,7 @@
   }
 
   function move(box, event) {
-    const items = [...box.querySelectorAll("button, input")], on = items.indexOf(document.activeElement);
+    const items = [...box.querySelectorAll("button")], on = items.indexOf(document.activeElement);
     const to = { ArrowDown: (on + 1) % items.length, ArrowUp: (on + items.length - 1) % items.length }[event.key];
     if (event.key === "Escape") { open.opener.focus({ preventScroll: true }); closeMenu(); }
     if (to !== undefined) { event.preventDefault(); items[to].focus(); }

@@ -1,27 +1,75 @@
 // Around a figure that was taken over. Below the picture: what can be chosen, what happened, and the branches. Beside it,
-// or further below in a narrow window: a rule to edit, and the search of every schedule.
+// or further below in a narrow window: a rule to edit, and the search of every schedule. The playground has the choices
+// beside the picture, and folds the rules away.
 (function (lab) {
   "use strict";
 
   const MARGIN = 16, WIDEST = 1480; // pixels
 
   class Panel {
-    constructor(laboratory, { rules, kinds }) {
+    constructor(laboratory) {
       this.laboratory = laboratory;
       this.branches = lab.element("div", "lab-row");
       this.branches.setAttribute("role", "group");
       this.branches.setAttribute("aria-label", lab.tr("Branches"));
       this.status = lab.element("p", "lab-status");
       this.status.setAttribute("role", "status");
-      this.editor = new lab.Editor(laboratory, rules);
-      this.schedules = new lab.Schedules(laboratory, kinds);
-      const below = lab.element("div", "lab-panel"), beside = lab.element("div", "lab-panel lab-side");
-      below.append(this.status, laboratory.handles.row, this.branches);
-      beside.append(this.editor.box, this.schedules.box);
-      laboratory.player.after(below, beside);
-      laboratory.figure.classList.add("lab-open", "story-answered"); // the title need hide no answer now
+      this.requests = new lab.Requests(laboratory);
+      this.start = lab.element("div");
+      this.runs = lab.element("div", "lab-row");
+      this.runs.append(this.branches, lab.action("lab-link", lab.tr("Copy a link to this run"), () => laboratory.trying(() => this.copy())),
+        lab.action("lab-download", lab.tr("Download as a scenario"), () => laboratory.trying(() => this.download())));
+      this.heading = laboratory.figure.querySelector("h6");
+      this.title = this.heading.textContent;
+      laboratory.player.addEventListener("shown", () => this.moved());
+      if (laboratory.free) this.aroundPlayground(); else this.aroundStory();
+    }
+
+    aroundStory() {
+      const { player, figure, handles } = this.laboratory, below = lab.element("div", "lab-panel");
+      this.rules = lab.element("div", "lab-panel lab-side");
+      this.runs.append(lab.action("lab-leave", lab.tr("Back to the story"), () => this.leave()));
+      const more = lab.element("div", "lab-more-actions");
+      more.append(this.requests.box, this.start);
+      below.append(this.status, handles.row, more, this.runs);
+      player.after(below, this.rules);
+      figure.classList.add("lab-open", "story-answered"); // the title need hide no answer now
       addEventListener("resize", () => this.widen());
       this.widen();
+    }
+
+    aroundPlayground() {
+      const { player, figure, handles } = this.laboratory;
+      const beside = lab.element("div", "lab-panel lab-side"), below = lab.element("div", "lab-panel"), folded = lab.element("details", "lab-panel lab-rules");
+      this.switches = new lab.Switches(this.laboratory);
+      this.rules = lab.element("div");
+      this.status.classList.add("lab-panel");
+      this.requests.box.prepend(lab.element("h2", "", lab.tr("Give it work")));
+      beside.append(this.requests.box, lab.element("h2", "", lab.tr("Break it")), this.switches.box, handles.row);
+      below.append(this.runs);
+      folded.append(lab.element("summary", "", lab.tr("Change a rule, and check every schedule")), this.rules);
+      figure.querySelector(".lab-head").append(this.start);
+      player.after(this.status, beside, below, folded);
+    }
+
+    // The parts that depend on the protocol.
+    fill({ rules, kinds, settings }) {
+      const { laboratory } = this, { figure, story } = laboratory;
+      this.editor = new lab.Editor(laboratory, rules);
+      this.schedules = new lab.Schedules(laboratory, kinds);
+      this.anew = new lab.Anew(laboratory, settings);
+      this.rules.replaceChildren(this.editor.box, this.schedules.box);
+      this.start.replaceChildren(this.anew.box);
+      if (!laboratory.free) return;
+      figure.querySelector(".lab-boards").value = story;
+      figure.querySelector(".story-command code").textContent = `consensus-lab play ${story}`;
+      this.requests.line.value = "";
+    }
+
+    // What can be done at the place in sight.
+    offer(now) {
+      this.requests.show(now);
+      this.switches?.show(now);
     }
 
     // In a narrow window the picture is out of sight when the buttons below it are pressed.
@@ -37,13 +85,15 @@
     }
 
     tabs() {
-      const { laboratory } = this, { branches, on, player } = laboratory;
-      this.branches.replaceChildren(...branches.map((branch, index) => {
-        const tab = lab.action("lab-branch", branch.name, () => { laboratory.put(index, null); this.say(""); });
-        tab.setAttribute("aria-pressed", index === on);
-        return tab;
-      }), lab.action("lab-link", lab.tr("Copy a link to this run"), () => laboratory.trying(() => this.copy())), lab.action("lab-leave", lab.tr("Back to the story"), () => this.leave()));
+      const { laboratory } = this, { branches, branch, on, player } = laboratory, { origin } = branch.saved;
+      const open = (index) => { player.stop(); laboratory.put(Number(index), null); this.say(""); };
+      lab.listIn(this.branches, branches.map(({ name }) => name), (index) => lab.action("lab-branch", "", () => open(index)));
+      [...this.branches.children].forEach((tab, index) => tab.setAttribute("aria-pressed", index === on));
       player.dataset.branches = branches.length;
+      if (branch === this.branch) return;
+      this.branch = branch;
+      this.heading.textContent = origin.fresh || origin.trial ? branch.title : this.title;
+      this.anew.show(origin);
     }
 
     // Without the run that a link may have put into the address.
@@ -58,7 +108,22 @@
       catch { history.replaceState(null, "", link); this.say(lab.tr("The link stands in the address bar.")); }
     }
 
+    async download() {
+      const text = await this.laboratory.ask({ ask: "text" }), file = `${this.laboratory.story.replace(/\W+/g, "-")}.txt`;
+      URL.revokeObjectURL(this.file);
+      this.file = URL.createObjectURL(new Blob([text], { type: "text/plain;charset=utf-8" }));
+      Object.assign(lab.element("a"), { href: this.file, download: file }).click();
+      this.say(lab.tr("To open the file on your own machine: consensus-lab play {file}", { file }));
+    }
+
+    // What was said of one place of a run need not be true of another, but a run that plays leaves time to read it.
+    moved() {
+      const { player } = this.laboratory;
+      if (this.saidAt !== undefined && (player.place < this.saidAt || player.place > this.saidAt + (player.timer ? 2 : 0))) this.say("");
+    }
+
     say(text, line) {
+      this.saidAt = text && !line ? this.laboratory.player.place : undefined;
       const hint = lab.tr("Click a node or a message to break it. At the end of a run, the next button lets it go on by itself.");
       this.status.textContent = line ? `${lab.tr("Line {number} of your rule", { number: line })}: ${text}` : text || hint;
       this.status.classList.toggle("lab-hint", !text);

@@ -4,8 +4,11 @@
 (function (lab) {
   "use strict";
 
-  const SPEEDS = [["0.5", "½×"], ["1", "1×"], ["2", "2×"], ["4", "4×"]];
+  const SPEEDS = [["0.5", "½×"], ["1", "1×"], ["2", "2×"], ["4", "4×"], ["16", "16×"]];
   const STEP = 1000, PER_LETTER = 28; // milliseconds at normal speed: a new sentence gets time to be read
+  const HELD = 200; // milliseconds after which a run that waits for the reader's choice looks again
+  const IDLE = 3; // after so many rounds of nothing but heartbeats and repeats, a run that plays waits for the reader
+  const NEAR = 30; // in a run that grows, room is kept for the words of so many places on each side
   const ICONS = {
     first: "M6 5h2.5v14H6zM19 5v14l-9-7z", back: "M17 5v14l-10-7z", play: "M7 4.5v15l12-7.5z",
     pause: "M6.5 5h4v14h-4zM13.5 5h4v14h-4z", step: "M7 5v14l10-7z", next: "M4 5v14l7-7zM12 5v14l7-7z", last: "M5 5v14l9-7zM15.5 5H18v14h-2.5z",
@@ -32,7 +35,10 @@
     // Where the view in sight is, and where it ends: in rounds or in steps.
     get place() { return this.onBoard ? this.round : this.position; }
 
-    get end() { return this.onBoard ? this.deck.rounds.length - 1 : this.story.length; }
+    get end() { return this.onBoard ? this.deck.rounds.length - 1 : this.story.total; }
+
+    // Whether Python is behind it, so that it can go on after its end.
+    get live() { return Boolean(this.laboratory?.branch); }
 
     async open() {
       const { story, file, rounds, held } = this.dataset;
@@ -55,16 +61,16 @@
       return { ...data, title: this.figure.querySelector("h6").textContent, frames, closing: sentences };
     }
 
-    // Shows another run in this figure, at one of its positions. A deck that begins at a later round continues the one in sight.
+    // Shows another run in this figure, or a longer one, at one of its positions.
     tell(data, position, deck, round) {
       const before = this.round;
-      this.stop();
-      this.story = new lab.Story({ ...data, held: this.dataset.held });
-      this.deck = deck && { ...deck, first: 0, rounds: [...(deck.first ? this.deck.rounds.slice(0, deck.first) : []), ...deck.rounds] };
-      Object.assign(this, { position, round: round ?? deck?.round_of[position], cover: false });
-      if (!deck) this.view = "steps";
-      this.draw(this.round === before + 1);
+      if (deck !== this.deck) this.drawnFor = null;
+      this.load(data, deck);
+      Object.assign(this, { position, round, cover: false });
+      this.draw(round === before + 1);
     }
+
+    load(data, deck) { Object.assign(this, { story: new lab.Story({ ...data, held: this.dataset.held }), deck }); }
 
     build() {
       this.body = lab.element("div", "tp");
@@ -92,7 +98,9 @@
       track.append(this.scrub, this.steps.marks, this.board.strip);
       progress.append(track, this.count);
       this.toggle = lab.action("tp-view", "", () => this.act("view"));
-      tools.append(this.toggle);
+      const legend = lab.action("tp-explain", "?", lab.openLegend);
+      name(legend, lab.tr("What the marks mean"));
+      tools.append(legend, this.toggle);
       bar.append(progress, ...Object.values(this.buttons), this.speedChoice(), tools);
       return bar;
     }
@@ -110,6 +118,7 @@
       this.speed = lab.element("select", "tp-speed");
       this.speed.setAttribute("aria-label", lab.tr("Speed"));
       for (const [value, label] of SPEEDS) this.speed.append(new Option(label, value, value === "1", value === "1"));
+      this.speed.addEventListener("change", () => { if (this.timer) this.tick(); });
       return this.speed;
     }
 
@@ -138,9 +147,11 @@
 
     // All words of this view once more, unseen in the same place, so that the page does not jump when longer ones come.
     keepRoom() {
-      const places = [...Array(this.end + 1).keys()].filter((at) => this.onBoard || this.story.hasNews(at) || !at || at === this.end || this.question.at(at));
+      const { story, deck, live, place } = this, from = this.onBoard ? 0 : story.first, count = this.onBoard ? this.end : story.length;
+      const hasWords = (at) => (this.onBoard ? at in deck.rounds : story.hasNews(at - from) || !at || at === this.end || this.question.at(at));
+      const places = Array.from({ length: count + 1 }, (_, at) => from + at).filter((at) => (!live || Math.abs(at - place) < NEAR) && hasWords(at));
       const all = places.map((at) => [this.wordsAt(at), this.question.at(at)]);
-      if (this.onBoard) all.push([this.coverWords()]);
+      if (this.onBoard && !live) all.push([this.coverWords()]);
       for (const old of this.room.querySelectorAll(".tp-unseen")) old.remove();
       this.room.append(...all.map(([words, asked]) => {
         const unseen = lab.element("div", "tp-text tp-unseen");
@@ -155,8 +166,9 @@
       this.stop();
       if (action === "view") return this.switchTo(this.onBoard ? "steps" : "board");
       if (this.cover) return this.move(action === "last" ? this.end : 0);
-      if (action === "step" && this.place === this.end && this.laboratory?.branch) return this.laboratory.choose(null);
-      const next = this.onBoard ? this.round + 1 : Math.min(this.story.nextNews(this.position), this.question.next(this.position));
+      if (action === "step" && this.place === this.end && this.live) return this.laboratory.goOn();
+      const { first } = this.story;
+      const next = this.onBoard ? this.round + 1 : Math.min(first + this.story.nextNews(this.position - first), this.question.next(this.position));
       this.move({ first: 0, back: this.place - 1, step: this.place + 1, next, last: this.end }[action]);
     }
 
@@ -164,46 +176,66 @@
 
     // Goes to a step, and on the board to its round.
     go(position) {
-      this.position = Math.min(Math.max(position, 0), this.story.length);
-      Object.assign(this, { round: this.deck?.round_of[this.position], cover: false });
+      const step = Math.min(Math.max(position, 0), this.story.total);
+      if (this.laboratory?.fetches({ step }, () => this.go(step))) return;
+      if (this.live && this.story.frames !== this.laboratory.branch.data.frames) this.load(this.laboratory.branch.data, this.deck);
+      const rounds = this.deck.round_of ?? this.story.data.round_of;
+      Object.assign(this, { position: step, round: rounds[step - this.story.first], cover: false });
       this.show();
     }
 
     goRound(round) {
       const before = this.cover ? null : this.round;
-      this.round = Math.min(Math.max(round, 0), this.deck.rounds.length - 1);
-      Object.assign(this, { position: this.deck.rounds[this.round].cursor, cover: false });
+      const at = Math.min(Math.max(round, 0), this.deck.rounds.length - 1);
+      if (this.laboratory?.fetches({ round: at }, () => this.goRound(at))) return;
+      Object.assign(this, { round: at, position: this.deck.rounds[at].cursor, cover: false });
       this.show(this.round - 1 === before);
     }
 
     // The other view of the same moment.
     switchTo(view) {
-      if (view === this.view || !this.deck) return;
+      if (view === this.view || (view === "steps" && this.laboratory?.fetches({ step: this.position }, () => this.switchTo(view)))) return;
+      if (this.live) this.load(this.laboratory.branch.data, this.deck);
       const inside = [this.board.field, this.steps.stage].some((part) => part.contains(document.activeElement));
       this.stop();
-      Object.assign(this, { view, cover: false });
+      Object.assign(this, { view, cover: false, drawnFor: null });
       this.draw();
       if (inside || (this.contains(document.activeElement) && !document.activeElement.offsetParent)) this.focusPicture();
     }
 
     focusPicture() { (this.onBoard ? this.board : this.steps).field.focus({ preventScroll: true }); }
 
-    // One figure plays at a time.
-    play() {
+    // One figure plays at a time. `endless`: it goes on after the end of its run.
+    play(endless = this.live) {
       if (lab.playing && lab.playing !== this) lab.playing.stop();
       lab.playing = this;
-      if (this.cover || this.place === this.end) this.move(0);
+      this.endless = endless;
+      if (this.cover || (this.place === this.end && !endless)) this.move(0);
       this.tick();
     }
 
-    tick() {
-      const letters = this.onBoard || this.story.hasNews(this.position) ? this.caption.textContent.length : 0;
+    // `idle`: the number of rounds in a row in which nothing new has happened.
+    tick(idle = 0) {
+      const letters = this.onBoard || this.story.hasNews(Math.max(0, this.position - this.story.first)) ? this.caption.textContent.length : 0;
       const wait = (STEP + PER_LETTER * letters) / Number(this.speed.value);
-      this.timer = setTimeout(() => {
-        this.move(this.place + 1);
-        if (this.place < this.end && !this.question.open) this.tick(); else this.stop();
-      }, this.place || this.onBoard ? wait : STEP / 4);
+      clearTimeout(this.timer);
+      this.timer = setTimeout(() => this.advance(idle), this.place || this.onBoard ? wait : STEP / 4);
       this.playing(true);
+    }
+
+    // An endless run in which nothing happens stays switched on, so that it goes on after the reader's next choice.
+    async advance(idle) {
+      const { laboratory, timer } = this, broken = this.deck.rounds[this.round].alarm;
+      if (this.live && (laboratory.held || laboratory.changing)) this.timer = setTimeout(() => this.advance(idle), HELD);
+      else if (this.place < this.end || !this.endless) {
+        this.move(this.place + 1);
+        if ((this.place < this.end || this.endless) && !this.question.open) this.tick(); else this.stop();
+      } else if (idle === IDLE) laboratory.say(lab.tr("Nothing new is happening, so the run waits for you. Change something, or press Next to let more time pass."));
+      else {
+        const answer = await laboratory.goOn();
+        if (timer !== this.timer || answer?.nothing) return;
+        if (!answer || (!broken && this.deck.rounds[this.round].alarm)) this.stop(); else this.tick(answer.idle && this.onBoard ? idle + 1 : 0);
+      }
     }
 
     stop() {
@@ -221,7 +253,7 @@
 
     key(event) {
       const action = KEYS[event.key];
-      const own = event.target.closest("select, summary, textarea") || (event.key === " " && event.target.closest("button"));
+      const own = event.target.closest("select, summary, textarea, .lab-consent") || (event.key === " " && event.target.closest("button"));
       if (!action || own || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
       event.preventDefault();
       event.stopPropagation(); // the theme has keys of its own: s searches, and n opens the next page
@@ -236,12 +268,10 @@
     draw(onward) {
       const { onBoard } = this;
       this.dataset.view = this.view;
-      this.scrub.max = this.end;
       this.scrub.setAttribute("aria-label", onBoard ? lab.tr("Round") : lab.tr("Step"));
       name(this.buttons.back, onBoard ? lab.tr("Previous round") : lab.tr("Step back"));
       this.toggle.textContent = onBoard ? lab.tr("Steps") : lab.tr("Board");
       this.toggle.title = onBoard ? lab.tr("Show this moment in the diagram of single steps") : lab.tr("Show this moment on the board");
-      this.toggle.hidden = !this.deck;
       const keys = onBoard ? lab.tr("Arrow keys move by rounds, space plays, e shows the steps.") : lab.tr("Arrow keys step, space plays, Home and End jump.");
       (onBoard ? this.board : this.steps).field.setAttribute("aria-label", keys);
       this.keepRoom();
@@ -250,6 +280,8 @@
 
     show(onward) {
       const { place, cover } = this;
+      const steady = this.live && this.onBoard && this.drawnFor === this.clientWidth; // pictures of a run that grows differ in height
+      for (const part of [this.board.field, this.room]) part.style.minHeight = steady ? `${part.getBoundingClientRect().height}px` : "";
       this.drawnFor = this.clientWidth;
       Object.assign(this.dataset, { position: this.position, round: this.round ?? "" });
       this.question.show();
@@ -261,7 +293,8 @@
 
     showControls() {
       const { place, end, cover, onBoard } = this, values = { place, count: end };
-      const what = onBoard ? this.deck.rounds[place].name : this.story.headline(place);
+      const what = onBoard ? this.deck.rounds[place].name : this.story.headline(place - this.story.first);
+      this.scrub.max = end;
       this.scrub.value = cover ? 0 : place;
       this.count.textContent = cover ? lab.tr("{count} rounds", values) : `${place} / ${end}`;
       this.scrub.setAttribute("aria-valuetext", cover ? this.count.textContent : `${lab.tr("{place} of {count}", values)}: ${what}`);
@@ -269,7 +302,7 @@
       name(this.buttons.step, onBoard && !cover ? lab.tr("Next round") : this.onward.textContent);
       for (const name of ["first", "back"]) this.buttons[name].setAttribute("aria-disabled", cover || place === 0);
       const over = !cover && place === end; // a figure that was taken over goes on by itself
-      for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.laboratory?.branch));
+      for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.live));
     }
   }
 

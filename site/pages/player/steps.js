@@ -26,7 +26,7 @@
       const inside = event.target.closest(".tp-diagram");
       if (!inside) return;
       this.player.stop();
-      this.player.go(this.diagram.at(event.clientY - inside.getBoundingClientRect().top));
+      this.player.go(this.story.first + this.diagram.at(event.clientY - inside.getBoundingClientRect().top));
     }
 
     // The nodes stand beside the diagram, or below it when that leaves too little room. The slider has a mark for each sentence.
@@ -40,13 +40,13 @@
       this.marks.replaceChildren(...story.frames.flatMap((frame, index) => {
         if (!frame.captions.length) return [];
         const made = lab.element("i", "");
-        made.style.left = `${(100 * index) / story.length}%`;
+        made.style.left = `${(100 * (story.first + index)) / story.total}%`;
         return [made];
       }));
     }
 
     show() {
-      const { story } = this, { position } = this.player;
+      const { story } = this, position = this.player.position - story.first;
       if (this.diagram?.story !== story || this.drawnFor !== this.player.clientWidth) this.draw();
       this.diagram.show(position);
       lab.renew(this.fact, this.bare(story.frame(position)));
@@ -55,14 +55,15 @@
       this.follow(position);
     }
 
-    words(position) {
+    words(step) {
+      const position = step - this.story.first;
       const older = position > 0 && !this.story.hasNews(position);
       return this.story.caption(position).map((text) => lab.coloured(older ? "tp-older" : "", text));
     }
 
     // The step as the laboratory writes it, and what the rule says of itself.
     bare(frame) {
-      if (!frame) return [lab.element("code", "", lab.tr("{count} steps", { count: this.story.length }))];
+      if (!frame) return [lab.element("code", "", lab.tr("{count} steps", { count: this.story.total }))];
       const time = lab.element("span", "tp-time", `${frame.time.toFixed(3)} s`);
       const parts = [time, lab.element("code", "", frame.choice.replace(/->/g, "→"))];
       if (frame.rule) parts.push(lab.element("span", "tp-why", frame.why ? `${frame.rule}: ${lab.tr(frame.why)}` : frame.rule));
@@ -73,10 +74,11 @@
     // never puts to the test, such as those of a lock, so the claims that hold are not named.
     promises(position) {
       const refuted = this.story.refuted(position);
+      const holds = this.story.first ? lab.tr("No invariant is violated since step {number}", { number: this.story.first + 1 }) : lab.tr("No invariant is violated so far");
       this.alarm.classList.toggle("tp-refuted", refuted.length > 0);
       lab.renew(this.alarm, refuted.length
         ? refuted.map(({ step, sentence }) => lab.element("p", "", `✗ ${lab.tr("Step {number}", { number: step })}: ${lab.tr(sentence)}`))
-        : [lab.element("p", "", this.story.data.invariants.length ? `✓ ${lab.tr("No invariant is violated so far")}` : "")]);
+        : [lab.element("p", "", this.story.data.invariants.length ? `✓ ${holds}` : "")]);
     }
 
     // Keeps the present row and the acting node in sight, scrolling the player's own panes and never the page.

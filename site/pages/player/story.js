@@ -1,5 +1,5 @@
 // A story: one exported trace, and the state of everything at each position. Position 0 is before the first step.
-// It draws nothing and knows no protocol.
+// It draws nothing and knows no protocol. Of a long run it may be a part: the steps after number `first` of `total`.
 (function (lab) {
   "use strict";
 
@@ -7,6 +7,8 @@
     constructor(data) {
       this.data = data;
       this.frames = data.frames;
+      this.first = data.first ?? 0;
+      this.total = data.total ?? data.frames.length;
       this.lanes = data.lanes.map((lane) => lane.id);
       this.states = [data.start];
       for (const frame of data.frames) this.states.push({ ...this.states[this.states.length - 1], ...frame.states });
@@ -40,14 +42,14 @@
     }
 
     decisions(node, position) {
-      const made = this.frames.slice(0, position).flatMap((frame) => frame.decisions);
+      const made = [...this.data.decided ?? [], ...this.frames.slice(0, position).flatMap((frame) => frame.decisions)];
       return [...new Set(made.filter((decision) => decision.node === node).map((decision) => decision.value))];
     }
 
     // Everything refuted so far: {step, sentence}.
     refuted(position) {
       return this.frames.slice(0, position).flatMap((frame, index) =>
-        frame.violations.map((sentence) => ({ step: index + 1, sentence })));
+        frame.violations.map((sentence) => ({ step: this.first + index + 1, sentence })));
     }
 
     // What the step was, as one line of text.

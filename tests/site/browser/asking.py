@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.questions import answer
+from consensus_lab.site.browser.runs import Run
 
 START, END = {"round": 0}, {"round": 10_000}
 
@@ -42,7 +44,11 @@ def offered(told: Any, place: dict[str, int]) -> list[dict[str, Any]]:
 
 
 def choices(told: Any) -> list[str]:
-    return [frame["choice"] for frame in told["data"]["frames"]]
+    return [str(step.choice) for step in run_of(told).steps]
+
+
+def run_of(told: Any) -> Run:
+    return questions._stories["story"].runs[told["run"]]
 
 
 def decided(told: Any) -> set[str]:

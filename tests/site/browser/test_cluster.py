@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from consensus_lab.protocols.zab.messages import Txn
-from consensus_lab.site.browser.cluster import SERVERS, steps_after
+from consensus_lab.site.browser.cluster import SERVERS, deck_after
 from tests.site.browser.asking import ask
 
 LONG = tuple(SERVERS[int(number) - 1] for number in "3212131233")
@@ -16,8 +16,10 @@ LONG = tuple(SERVERS[int(number) - 1] for number in "3212131233")
 @pytest.mark.long
 def test_a_write_is_committed_exactly_if_a_majority_is_up_and_the_logs_are_then_equal() -> None:
     for clicks in (*(each for count in range(4) for each in product(SERVERS, repeat=count)), LONG):
-        start, steps = steps_after(clicks)
-        end = steps[-1].world
+        deck = deck_after(clicks)
+        start, end = deck.start, deck.world(deck.last)
+        assert start.cast.heartbeats is None, "the servers ping each other, as real ones do"
+        assert bool(deck.timer(deck.last)) == bool(end.processes)
         assert set(end.processes) == {server for server in SERVERS if clicks.count(server) % 2 == 0}
         assert end.violations() == ()
         new = [each.value for each in end.decisions[len(start.decisions) :] if isinstance(each.value, Txn)]

@@ -47,7 +47,7 @@ def test_every_figure_can_be_taken_over_at_its_end(story: str) -> None:
     told = edit_and_search(story, None)
     fault = next(offer["choice"] for offer in offered(told, END) if offer["verb"] in ("crash", "recover"))
     assert choices(ask("take", run=told["run"], place=END, choice=fault))[-1] == fault
-    assert "wrong" not in (ask("take", run=told["run"], place=END, choice=None) or {})
+    assert "wrong" not in ask("take", run=told["run"], place=END, choice=None)
 
 
 @pytest.mark.parametrize("story", [COMMITS, "paxos/promise-forgotten", "paxos/value-adopted"])
@@ -85,11 +85,12 @@ def test_a_branch_begins_in_the_very_state_that_a_round_shows() -> None:
 def test_a_run_goes_on_by_itself_until_nothing_can_happen(by: str) -> None:
     told = last = opened(COMMITS, 0)
     places = []
-    while told := ask("take", run=told["run"], place={by: 10_000}, choice=None):
+    while "run" in (told := ask("take", run=told["run"], place={by: 10_000}, choice=None)):
         places.append((last := told)["place"][by])
     assert places == list(range(1, len(places) + 1))
     assert (len(places) < len(choices(last))) == (by == "round")
     assert last["run"] == 0
+    assert "no timer runs" in told["nothing"]
     assert "deliver coordinator -> p2 Commit(T1)" in choices(last)
 
 
@@ -103,7 +104,7 @@ def test_menus_speak_plain_words() -> None:
 def test_a_network_of_many_nodes_can_be_split_too() -> None:
     offers = offered(opened("paxos/value-adopted", 0), START)
     split = next(offer["choice"] for offer in offers if offer["words"].startswith("cut a1 off"))
-    assert "a1 -> p1" in ask("take", run=0, place=START, choice=split)["data"]["frames"][0]["cuts"]
+    assert "a1 -> p1" in ask("take", run=0, place={"step": 0}, choice=split)["data"]["frames"][0]["cuts"]
 
 
 def test_a_message_on_a_connection_is_lost_with_it() -> None:
@@ -111,7 +112,7 @@ def test_a_message_on_a_connection_is_lost_with_it() -> None:
     found = ask("offers", run=told["run"], place=START)
     losing = {offer["message"]: offer["choice"] for offer in found["offers"] if "message" in offer and offer["fault"]}
     assert set(losing) == {message["id"] for message in found["flight"]} != set()
-    assert ask("take", run=0, place=START, choice=next(iter(losing.values())))["data"]["frames"][-1]["lost"]
+    assert ask("take", run=0, place={"step": 0}, choice=next(iter(losing.values())))["data"]["frames"][-1]["lost"]
 
 
 def test_a_client_of_zookeeper_can_be_made_to_ask_something() -> None:
