@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.waves import TOGETHER, Wave, is_heartbeat
-from consensus_lab.kernel.facts import called
+from consensus_lab.kernel.facts import called, with_articles
 from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.progress import blocked
@@ -104,7 +104,7 @@ def why_nothing(world: World) -> str:
     """Why a branch has no next step."""
     waiting = Names(called(node) for node, machine in world.machines.items() if machine.paused)
     if stuck := blocked(world):
-        return tr("Nothing can happen any more without a repair: {why}.", why=stuck)
+        return tr("Nothing can happen any more without a repair: {why}.", why=with_articles(stuck))
     if waiting:
         return tr("Nothing can happen during the pause of {who}: no other node has a timer or a message.", who=waiting)
     if world.network.flight:

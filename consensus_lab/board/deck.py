@@ -10,7 +10,7 @@ from typing import NamedTuple
 from consensus_lab.board.changes import with_changes
 from consensus_lab.board.passing_time import idle_sentence, next_timer
 from consensus_lab.board.rounds import LATE, Round, Sorter, content_of
-from consensus_lab.board.scenes import arrows_of, lost_with_connection, scene_of, with_blocked
+from consensus_lab.board.scenes import Split, arrows_of, lost_with_connection, scene_of, with_blocked, with_split
 from consensus_lab.board.sentences import joined, sentence_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
@@ -25,7 +25,7 @@ from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
-from consensus_lab.sim.pickers import Diverged, Picker, Seeded
+from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.world import Pick
 
 WHOLE = 100
@@ -47,6 +47,7 @@ class Telling(NamedTuple):
     boards: Mapping[str, Callable[[View], Board]] = {}  # more boards, which come before those of the protocol
     sound: Sequence[WorldStep] = ()  # steps after which the story has checked all invariants, and found them true
     picker: Picker | None = None  # a branch takes its seed, latencies and clocks
+    splits: Sequence[Split] = ()  # the partitions of real servers; the list grows
 
     def up_to(self, shared: int | None, left: int | None = None) -> Telling:
         """For a branch that left the story after this number of steps; None: it has not left it.
@@ -61,6 +62,7 @@ class Telling(NamedTuple):
             polls={at: poll for at, poll in self.polls.items() if at < shared},
             folds={**folds, shared: Fold(), max(shared, left or 0): Fold(detail=WAVES)},
             highlighted=None,
+            splits=(),
         )
 
 
@@ -85,6 +87,7 @@ class Deck:
         self.extend(steps)
 
     def _forget_pictures(self) -> None:
+        self._splits = len(self.telling.splits)
         self._boards: dict[int, Board] = {}
         self._scenes: dict[int, Scene] = {}
         self._frames: dict[tuple[int, int], Frame] = {}
@@ -181,6 +184,8 @@ class Deck:
 
     def slide(self, at: int) -> Slide:
         """All that this round shows."""
+        if self._splits != len(self.telling.splits):
+            self._forget_pictures()
         at = max(0, min(at, self.last))
         whole = GROWING if self.rounds[-1].on_branch else WHOLE
         first, last = (0, self.last) if self.last <= whole else (max(0, at - RECENT), at)
@@ -205,7 +210,8 @@ class Deck:
             board = with_changes(self._board(at - 1), self._board(at)) if at else self._board(at)
             cursor, sound = self.cursor_of(at), self.telling.sound
             is_sound = 0 < cursor <= len(sound) and sound[cursor - 1].world is world
-            self._scenes[at] = scene_of(board, world, arrows, is_sound, timer=self.timer(at))
+            scene = scene_of(board, world, arrows, is_sound, timer=self.timer(at))
+            self._scenes[at] = with_split(scene, self.telling.splits, cursor)
         return self._scenes[at]
 
     def told(self, at: int) -> Round:
@@ -263,27 +269,6 @@ def telling_of(performance: Performance) -> Telling:
 def deck_of(performance: Performance) -> Deck:
     """The rounds of a story."""
     return Deck(performance.start, performance.trace, telling_of(performance))
-
-
-def continuation(world: World, picker: Picker, most: int = 120) -> list[WorldStep]:
-    """The steps that a picker takes next, up to the end of a round. Empty if nothing can happen.
-
-    It stops before a step that fails, and leaves it to a single step to report that.
-    """
-    steps: list[WorldStep] = []
-    try:
-        while len(steps) < most:
-            with time_limit(PATIENCE):
-                now = steps[-1].world if steps else world
-                pick = picker.pick(now)
-                if pick is None:
-                    return steps
-                steps.append(now.step(pick.choice, pick.at))
-    except (Diverged, Impossible, RuleFailed):
-        return steps
-    ahead = Deck(world, steps)
-    whole = ahead.cursor_of(ahead._last_recorded(max(ahead.last - 1, 0)))  # the last round may still lack steps
-    return steps[: whole or most]
 
 
 def _after(world: World, steps: Sequence[WorldStep]) -> World | None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.board.deck import Deck, continuation, deck_of
+from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.protocols import paxos
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
@@ -109,10 +109,3 @@ def test_in_a_storm_each_round_is_a_world_that_its_path_reaches(first_seed, amou
                 world = world.take(*pick)
             assert world.steps == sum(map(len, numbers(storm)[:at]))
             assert world.processes == storm.world(at).processes
-
-
-def test_a_continuation_ends_where_a_round_does():
-    start = World.of(paxos.cast(proposers=1))
-    whole = Deck(start, continuation(start, Seeded(1), most=1000))
-    assert whole.world(whole.last).quiet
-    assert len(continuation(start, Seeded(1), most=5)) == whole.cursor_of(1)

@@ -70,7 +70,7 @@ class Client(Process):
     @upon(Disconnected)
     def give_up(self, why: Overdue | Disconnected, ctx: Context) -> None:
         """End the transaction. If the commit has left already, its result is unknown."""
-        if self.is_running:
+        if self.is_running and why in (Overdue(), Disconnected(self.store)):
             ctx.send(self.store, Rollback())
             self.end("unknown" if self.sent == len(self.program) else "failed", ctx)
 

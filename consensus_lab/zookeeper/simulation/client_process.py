@@ -223,7 +223,8 @@ def stay_connected(client: Process, ctx: Context) -> None:
     """Let a client keep its session after its recipe, as a real one does. Otherwise it falls silent, so runs end."""
     if isinstance(client, ZooKeeperClient):
         client.stays = True
-        ctx.set_timer(Tick(), 0)
+        if client.life is not None:
+            ctx.set_timer(Tick(), 0)
 
 
 __all__ = ["Begun", "ZooKeeperClient", "recipe_errors", "stay_connected"]

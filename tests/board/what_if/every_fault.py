@@ -16,8 +16,6 @@ import time
 from collections import Counter
 from dataclasses import replace
 
-from tests.board.true_sentences import untruths
-
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
@@ -27,6 +25,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash, Drop, Partition, Pause, Recover, Reset
 from consensus_lab.sim.reading import read_choice
+from tests.board.true_sentences import untruths
 from tests.board.what_if import promises
 from tests.board.whole_picture import flaws
 
@@ -81,9 +80,11 @@ class Proof:
         self.drawn, self.states = set(), {}
 
     def run(self, every=1, seed=0):
-        chance = random.Random(f"{self.name} {seed}")
+        """Try one branch in so many, and at least one."""
+        cases = [(at, fault) for at in range(self.story.last + 1) for fault in faults_in(self.story.world(at))]
+        chosen = set(random.Random(f"{self.name} {seed}").sample(cases, max(1, len(cases) // every)))
         for at in range(self.story.last + 1):
-            if faults := [fault for fault in faults_in(self.story.world(at)) if chance.random() * every < 1]:
+            if faults := [case[1] for case in cases if case[0] == at and case in chosen]:
                 base = branch_at(self.story, at)
                 base.slide(base.last)
                 for fault in faults:
@@ -109,12 +110,15 @@ class Proof:
         end = deck.world(deck.last)
         if how == "came to rest" and (end.moves() or not why_nothing(end)):
             yield f"rest: {end.moves()[0]} can still happen"
+        idle = "".join(".i"[one.opener == "idle"] for one in deck.rounds[first:])
+        if "i" * IDLE + "." in idle:
+            yield f"shortcut: something happens after {IDLE} idle rounds"
         for at in range(first, deck.last + 1):
             yield from self.of_round(deck, at)
         for number, step in enumerate(deck.steps[shared:], shared):
             for client in promises.expired_in_health(deck.steps[number - 1].world if number else deck.start, step):
                 yield f"session: that of {client} expires in round {deck.round_of(number + 1)}"
-        if how != "met another" and self.name not in promises.NO_PROGRESS:
+        if how != "met another" and promises.owes_progress(self.name, fault):
             yield from self.of_progress(end, deck.picker, fault)
 
     def go_on(self, deck):

@@ -1,5 +1,6 @@
 """What each protocol owes on a branch: progress, and sessions that last."""
 
+import re
 from dataclasses import replace
 
 from consensus_lab.board.branches import next_pick
@@ -17,6 +18,18 @@ NO_PROGRESS = {
     "paxos/duel-without-end": "eager proposers may duel for ever",
     "paxos/without-p1": "its acceptors refuse every proposal",
 }
+TAKING_TURNS = ("locks", "election")
+"""These recipes go on without a client that is gone. A barrier or a queue rightly waits for it."""
+
+
+def recipe_of(world):
+    return getattr(world.cast.parameters.get("recipe"), "__module__", "").rpartition(".")[2]
+
+
+def owes_progress(story, fault):
+    """The store beside ZooKeeper is no part of any protocol: nobody repeats a write that it has lost."""
+    loses_a_write = story.startswith("zookeeper/") and re.match(r"(crash|reset) .*store", str(fault and fault[0]))
+    return story not in NO_PROGRESS and not loses_a_write
 
 
 def repaired(world):
@@ -37,6 +50,11 @@ def stall(world, picker, unmet):
 
 
 def open_goal(world):
+    if recipe_of(world) == "election" and any(client.leads for client in clients_of(world).values()):
+        return None  # a master never finishes
+    needs_all = recipe_of(world) not in ("", *TAKING_TURNS)
+    if needs_all and not all(lives for client, lives in world.processes["zk"].view.sessions if client):
+        return None
     return next(filter(None, (goal.check(world) for goal in world.cast.eventually)), None)
 
 
@@ -74,8 +92,7 @@ def is_enough(world, side):
             is_crash = all(node in side or not machine.up for node, machine in world.machines.items())
             return is_crash and all(each.state.name != "RECOVERING" for each in there)
         case "zookeeper":
-            is_lock = getattr(world.cast.parameters.get("recipe"), "__module__", "").endswith(".locks")
-            return is_lock and {"zk", "store"} & {*world.machines} <= side
+            return recipe_of(world) in TAKING_TURNS and {"zk", "store"} & {*world.machines} <= side
     return False
 
 
