@@ -8,7 +8,8 @@ The choices are kept nowhere but in the student's file, as the code that one wou
         }[story.name]
 
 So `grade`, a pack and Gradescope need to know nothing of questions. A method of any other shape is the student's own
-code: it is graded like every rule, and never rewritten.
+code: it is graded like every rule, and never rewritten. The schedules that a student clicks together on a lesson's
+page are kept in the same way, by ``game.name``.
 """
 
 from __future__ import annotations
@@ -16,50 +17,67 @@ from __future__ import annotations
 import ast
 import json
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 
 from consensus_lab.grading.exercise_text import definitions_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.predictions import Prediction, Story
+from consensus_lab.grading.schedules import Adversary, Game
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
+
+ASKED = {Prediction.__name__: "story", Adversary.__name__: "game"}
+"""The parameter of the method, by the base class of the exercise."""
 
 
 @cache
 def stories_of(lesson: Lesson, exercise: Exercise) -> tuple[Story, ...]:
-    """The stories of a prediction: those that its tests name, alone or in a dictionary, list or tuple.
+    """The stories of a prediction."""
+    given = _given_to_tests(lesson, exercise) if exercise.base == Prediction.__name__ else ()
+    return tuple({each.name: each for each in given if isinstance(each, Story)}.values())
+
+
+@cache
+def games_of(lesson: Lesson, exercise: Exercise) -> tuple[Game, ...]:
+    """The games of an adversary."""
+    given = _given_to_tests(lesson, exercise) if exercise.base == Adversary.__name__ else ()
+    return tuple({each.name: each for each in given if isinstance(each, Game)}.values())
+
+
+def _given_to_tests(lesson: Lesson, exercise: Exercise) -> Iterator[object]:
+    """What the tests of an exercise name or have as parameters, alone or in a dictionary, list or tuple.
 
     Only the statements that define these names are run. The whole file would import pytest and hypothesis, and the
     student would wait a second longer for the first question.
     """
-    if exercise.base != Prediction.__name__:
-        return ()
     names: dict[str, object] = {"__name__": "stories"}
     sys.path.append(str(lesson.folder))  # for a protocol that the lesson brings with it
     try:
         tests = lesson.parsed("test_exercise.py")
-        used = _used_by(tests, f"Test{exercise.name}")
+        lines, arguments = _code_of(tests, f"Test{exercise.name}")
+        used = {node.id for part in (*lines, *arguments) for node in ast.walk(part) if isinstance(node, ast.Name)}
         exec(compile(definitions_of(tests, used), "test_exercise.py", "exec"), names)
+        values = [names[name] for name in names if name in used]
+        for argument in arguments:
+            with suppress(NameError):  # it is defined in the class of the tests
+                values.append(eval(ast.unparse(argument), names))
     except Exception:  # grading will report a mistake in the tests
-        return ()
+        return
     finally:
         sys.path.remove(str(lesson.folder))
-    found: dict[str, Story] = {}
-    for value in (names[name] for name in names if name in used):
-        held = value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple) else [value]
-        found |= {story.name: story for story in held if isinstance(story, Story)}
-    return tuple(found.values())
+    for value in values:
+        yield from value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple) else [value]
 
 
-def _used_by(tests: ast.Module, group: str) -> set[str]:
-    """The names in the tests of this class, and in the arguments of their marks."""
+def _code_of(tests: ast.Module, group: str) -> tuple[list[ast.stmt], list[ast.expr]]:
+    """The statements in the tests of this class, and the arguments of their marks."""
     parts = [part for node in tests.body if isinstance(node, ast.ClassDef) and node.name == group for part in node.body]
     methods = [part for part in parts if isinstance(part, ast.FunctionDef)]
     marks = [mark for method in methods for mark in method.decorator_list if isinstance(mark, ast.Call)]
-    code = [*(line for method in methods for line in method.body), *(given for mark in marks for given in mark.args)]
-    return {node.id for part in code for node in ast.walk(part) if isinstance(node, ast.Name)}
+    return [line for method in methods for line in method.body], [given for mark in marks for given in mark.args]
 
 
 def for_the_handout(stories: Sequence[Story]) -> str:
@@ -87,7 +105,7 @@ def choices_in(text: str, exercise: Exercise) -> dict[str, str] | None:
     match _answer(text, exercise):
         case ast.Raise():
             return {}
-        case ast.Return(ast.Subscript(ast.Dict(keys, values), ast.Attribute(ast.Name("story"), "name"))):
+        case ast.Return(ast.Subscript(ast.Dict(keys, values), ast.Attribute(ast.Name("story" | "game"), "name"))):
             texts = [part.value if isinstance(part, ast.Constant) else None for part in (*keys, *values)]
             plain = [each for each in texts if isinstance(each, str)]
             return dict(zip(plain[: len(keys)], plain[len(keys) :], strict=True)) if plain == texts else None
@@ -102,9 +120,18 @@ def with_choices(text: str, exercise: Exercise, choices: Mapping[str, str]) -> s
     lines = text.split("\n")
     indent = lines[answer.lineno - 1][: answer.col_offset]
     step = "\t" if "\t" in indent else "    "
-    rows = (f"{step}{_quoted(name)}: {_quoted(claim)}," for name, claim in choices.items())
-    lines[answer.lineno - 1 : answer.end_lineno] = (indent + row for row in ("return {", *rows, "}[story.name]"))
+    rows = (f"{step}{_quoted(name)}: {_in_lines(chosen, indent + step, step)}," for name, chosen in choices.items())
+    last = f"}}[{ASKED[exercise.base]}.name]"
+    lines[answer.lineno - 1 : answer.end_lineno] = (indent + row for row in ("return {", *rows, last))
     return "\n".join(lines)
+
+
+def _in_lines(text: str, indent: str, step: str) -> str:
+    """A text as Python. A schedule gets a line for each step."""
+    if "\n" not in text:
+        return _quoted(text)
+    rows = (f"{indent}{step}{_quoted(line.strip())[1:-1]}\n" for line in text.strip().split("\n"))
+    return f'"""\n{"".join(rows)}{indent}"""'
 
 
 def _quoted(text: str) -> str:
@@ -120,7 +147,7 @@ def _answer(text: str, exercise: Exercise) -> ast.stmt | None:
     classes = [node for node in module.body if isinstance(node, ast.ClassDef)]
     parts = [part for node in classes if node.name == exercise.name for part in node.body]
     methods = [part for part in parts if isinstance(part, ast.FunctionDef) and part.name == exercise.rule]
-    if len(methods) != 1 or [argument.arg for argument in methods[0].args.args[1:]] != ["story"]:
+    if len(methods) != 1 or [each.arg for each in methods[0].args.args[1:]] != [ASKED.get(exercise.base)]:
         return None
     body = methods[0].body[ast.get_docstring(methods[0]) is not None :]
     if len(body) != 1 or text.split("\n")[body[0].lineno - 1][: body[0].col_offset].strip():

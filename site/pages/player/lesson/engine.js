@@ -26,7 +26,7 @@
     }
 
     board(name, question) {
-      return this.grader.call(`consensus_lab.site.browser.lesson_boards:${name}`, { files: this.bench.files, ...question }, { foreign: this.foreign });
+      return this.grader.call(`consensus_lab.site.browser.lesson_boards:${name}`, { files: this.bench.files, foreign: this.foreign, ...question });
     }
   }
 

@@ -179,6 +179,8 @@
 
     // As on the command line, an exercise that could not be judged keeps its old mark.
     remember(record, report, files) {
+      record.worth = { ...record.worth, ...report.offered };
+      record.points = this.lesson.exercises.flatMap(({ name, extra }) => (!extra && record.worth[name]) || []).reduce((sum, points) => sum + points, 0);
       for (const { name, extra } of this.lesson.exercises) {
         const tests = report.tests.filter((test) => test.exercise === name), has = (...kinds) => tests.some(({ status }) => kinds.includes(status));
         if (!tests.length || (has("unjudged") && !has("fail", "error"))) continue;
