@@ -91,6 +91,8 @@ class Listener:
         own = [step for step in self.steps if step.choice.actor == node]
         said = [message_text(each.message) for each in self.arrived if each.sender == node]
         done = [message_text(each) for step in own for each in self.deeds(step)]
+        if clause in ("commits", "commit") and self.after.cast.protocol == "transactions":  # there the store does it
+            return "Commit" in said and not self.after.machines["store"].unwritten
         for table, texts in ((MESSAGES, said), (EFFECTS, done + said)):
             for verb, wanted in table.items():
                 found = re.match(verb, clause)

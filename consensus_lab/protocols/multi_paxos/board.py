@@ -37,7 +37,7 @@ def board(view: View) -> Board:
     mixed = {slot for slot in slots if len(_ballots(slot, [processes[me] for me in rows])) > 1}
     cells: dict[tuple[str, int], Chip] = {}
     for me in rows:
-        on_disk = view.journal(me)[::-1]
+        on_disk = tuple(reversed(view.journal(me)))
         cells |= {(me, slot): chip for slot in slots if (chip := _cell(processes[me], slot, on_disk, mixed)).text}
     columns = {slot: _column(slot, [processes[me] for me in rows]) for slot in slots}
     badges = {me: _of_server(each) if me in rows else _of_client(view, me, each) for me, each in processes.items()}
@@ -101,8 +101,8 @@ def _of_server(server: Any) -> Chip:
 def _of_client(view: View, me: Address, client: Any) -> Chip:
     if client.request:
         return Chip(tr("waits"), "amber")
-    returned = (value for node, value in list(view.decisions)[-RECENT:] if node == me and isinstance(value, Returned))
-    results = [result_of(value.request, value.reply) for value in returned]
-    if not results or not results[-1]:
-        return Chip(tr("done") if results else "")
-    return Chip(tr("got {result}", result=results[-1]), tone_of(results[-1]))
+    last = dict(list(view.decisions)[-RECENT:]).get(me)
+    if not isinstance(last, Returned):  # after a crash, an earlier answer would look like that to the last request
+        return Chip()
+    result = result_of(last.request, last.reply)
+    return Chip(tr("got {result}", result=result), tone_of(result)) if result else Chip(tr("done"))
