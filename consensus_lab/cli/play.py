@@ -100,7 +100,7 @@ def command(
     followed = follow(Path(attach) if attach else newest_ensemble())
     title = tr("A running ensemble")
     session = LiveSession(followed.start, followed.news, followed.captions, title, followed.goes_on)
-    session.telling = session.telling._replace(boards=followed.boards)
+    session.telling = session.telling._replace(boards=followed.boards, splits=followed.splits)
     tui.show(session, view=view)
 
 

@@ -31,12 +31,12 @@ class LiveSession(Session):
 
     def grow(self) -> bool:
         """Add what is new. A viewer who is at the end stays there. Returns whether there was anything."""
-        at_the_end = self._is_at_the_end
+        at_the_end, splits = self._is_at_the_end, len(self.telling.splits)
         news = self._news()
         self.branches[0].steps.extend(news)
         if at_the_end and news:
             self.goto(len(self.steps))
-        return bool(news)
+        return bool(news) or len(self.telling.splits) > splits  # a partition of real servers is no step
 
     @property
     def sign(self) -> str:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from random import Random
+
 import pytest
 
 from consensus_lab.kernel.notation import render
@@ -144,3 +147,29 @@ def test_a_wrong_line_is_told_why(name, node, text, said):
 def test_a_number_of_nodes_has_limits(name, nodes, said):
     with pytest.raises(BadInput, match=said):
         free_board(name, nodes)
+
+
+def test_a_parameter_has_the_same_limit():
+    with pytest.raises(BadInput, match="learners can be 1 to 9"):
+        free_board("paxos", None, [("learners", "100")])
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(
+    "name", ["ping", "copies", "two-phase-commit", "paxos", "multi-paxos", "zab", "zookeeper", "zookeeper:lock"]
+)
+def test_no_mix_of_experiments_and_crashes_makes_a_sound_protocol_look_wrong(name, first_seed):
+    for seed in range(first_seed, first_seed + 12):
+        run, chance = Run(name), Random(seed)
+        for _ in range(12):
+            node, kind = chance.choice(run.start.cast.addresses), chance.randrange(3)
+            with suppress(BadInput):
+                if kind == 0:
+                    run.do(chance.choice(experiments(run.start, run.steps)))
+                elif kind == 1 and receivers(run.world):
+                    run.type(chance.choice(examples(run.start.cast)), chance.choice(receivers(run.world)))
+                else:
+                    run.type(f"crash {node}").on(chance.randrange(9)).type(f"recover {node}")
+            run.on(chance.randrange(20))
+            assert not run.world.violations(), seed
+        assert run.is_saved(), seed

@@ -16,7 +16,23 @@ from consensus_lab.tui.session import Session
 from tests.tui.screens import screen_text, settled
 
 NOT_PRESSED = {"q", "ctrl+z", "ctrl+c", "ctrl+q"}  # they leave the app, or stop the whole process
-IN_DIALOGS = ("escape", "enter", "enter", "tab", "shift+tab", "backspace", "delete", "up", "down", "1", "2", "a", "p")
+IN_DIALOGS = (
+    "escape",
+    "enter",
+    "enter",
+    "tab",
+    "shift+tab",
+    "backspace",
+    "delete",
+    "up",
+    "down",
+    "1",
+    "2",
+    "a",
+    "p",
+    *"w345",
+    "colon",
+)
 KEYS = [key for row in every_key() for key in row.keys.split(",") if key not in NOT_PRESSED]
 TURNS = 12
 """How often the event loop goes round after an event: enough for most of its effects, so that some still overlap."""

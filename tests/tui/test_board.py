@@ -11,6 +11,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.protocols import paxos
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.chapters import chapters
+from consensus_lab.scenarios.free.boards import FREE_BOARDS
 from consensus_lab.sim import Crash, Drop, Partition, WorldTrace
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.board.compare import TwoBoards
@@ -103,7 +104,11 @@ def test_the_board_says_when_it_shows_more_than_the_step_view_did() -> None:
 def test_fresh_requests_are_offered_and_taken_at_the_end_of_a_story(name: str) -> None:
     model = story(name)
     model.end()
-    steps = [model.world.step(entry.choice) for entry in menus.requests(model).entries]
+    steps = []
+    for entry in menus.requests(model).entries:
+        entry.choice()
+        steps.append(model.session.steps[-1])
+        model.back_to_the_story()
     assert steps
     assert all(step.asked and not step.refusal for step in steps)
 
@@ -116,7 +121,7 @@ def test_a_new_leader_is_established_round_by_round_and_then_writes() -> None:
         model.forward()
     assert {"discovery", "synchronization"} <= set(model.slide.names[model.left_at :])
     written = len(model.world.processes["n2"].log)
-    model.take(menus.requests(model).entries[1].choice)
+    menus.requests(model).entries[1].choice()
     for _ in range(4):
         model.forward()
     assert [len(model.world.processes[node].log) for node in ("n1", "n2")] == [written + 1] * 2
@@ -249,7 +254,8 @@ def test_two_boards_open_at_the_round_in_which_the_runs_part() -> None:
 @pytest.mark.long
 def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = Contents()
-    assert contents.stories == [name for names in chapters().values() for name in names] == list(scenario_files())
+    assert contents.stories == [*scenario_files(), *FREE_BOARDS]
+    assert [name for names in chapters().values() for name in names] == list(scenario_files())
     for name in contents.stories:
         assert contents.chosen == name
         sheet = contents.sheet(80, 24)

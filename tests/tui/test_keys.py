@@ -88,7 +88,7 @@ EFFECT_OF = {
 }
 """What each key has done, after three steps of the story, on a screen that shows every pane."""
 
-ELSEWHERE = {"e", "tab", "S", "W", "E", "R", "q", "ctrl+z"}  # these have tests of their own
+ELSEWHERE = {"e", "tab", "S", "W", "E", "R", "q", "ctrl+s", "ctrl+z"}  # these have tests of their own
 
 
 @pytest.mark.long

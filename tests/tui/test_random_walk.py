@@ -28,7 +28,7 @@ def test_a_thousand_random_keys_and_clicks(scenario: str, size: str, first_seed:
     on_screen(walk)(open_session(scenario), first_seed, 1000, SIZES[size])
 
 
-@pytest.mark.parametrize("scenario", ["paxos/value-adopted", "zookeeper/herd-effect"])
+@pytest.mark.parametrize("scenario", ["paxos/value-adopted", "zookeeper/herd-effect", "paxos", "zookeeper:lock"])
 def test_so_from_the_board(scenario: str, first_seed: int) -> None:
     on_screen(walk)(open_session(scenario), first_seed, 500, SIZES["narrow"], "board")
 

@@ -154,11 +154,19 @@ def _sized(cast: Cast, nodes: int) -> dict[str, str]:
     if size is None:
         raise BadInput(tr("This board always has the same nodes: {nodes}.", nodes=", ".join(cast.addresses)))
     if not size.least <= nodes <= size.most:
-        raise BadInput(tr("On a board, {word} can be 1 to {most}, not {n}.", word=size.word, most=size.most, n=nodes))
+        raise _beyond_the_limit(size.word, nodes)
     return {size.word: str(nodes)}
 
 
 def without_script(cast: Cast) -> Scenario:
+    """Raises BadInput for a cast of ours that parameters have made too large to draw."""
+    for word, count in settings_of(cast).items():
+        if word in (*COUNTED, "proposers", "learners") and not cast.source and isinstance(count, int) and count > MOST:
+            raise _beyond_the_limit(word, count)
     recipe = dict(cast_words(cast.parameters)).get(RECIPE)
     titles = {(each.protocol, dict(each.parameters).get(RECIPE)): each.title for each in FREE_BOARDS.values()}
     return Scenario(titles.get((cast.protocol, recipe), cast.protocol), cast, lambda stage: None, name=cast.protocol)
+
+
+def _beyond_the_limit(word: str, count: int) -> BadInput:
+    return BadInput(tr("On a board, {word} can be 1 to {most}, not {n}.", word=word, most=MOST, n=count))
