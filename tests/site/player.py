@@ -1,10 +1,13 @@
 """A figure of the site in a browser, for the tests that use one."""
 
-from selenium.common.exceptions import StaleElementReferenceException
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import Select, WebDriverWait
 
 from tests.patience import PATIENCE
+
+STARTS = 4 * PATIENCE  # Python is 14 MB, and begins with nothing in memory
 
 
 class Player:
@@ -56,3 +59,62 @@ class Player:
         """What the page draws anew while it is read is read again."""
         redrawn = [StaleElementReferenceException]
         WebDriverWait(self.browser, PATIENCE, 0.05, ignored_exceptions=redrawn).until(lambda _: condition())
+
+
+class Figure:
+    """A figure with its button and its panels, as a reader uses it."""
+
+    def __init__(self, browser, story: str = "") -> None:
+        """Without a story it is the playground."""
+        self.browser = browser
+        self.root = browser.find_element(By.ID, f"story-{story}" if story else "board")
+        self.player = self.find("trace-player")
+        browser.execute_script("arguments[0].scrollIntoView()", self.root)
+        self.until(lambda: self.find(".lab-note"))
+
+    def take_over(self) -> "Figure":
+        self.find(".lab-take").click()
+        return self.started()
+
+    def started(self) -> "Figure":
+        self.until(lambda: self.find(".lab-network") and self.find(".lab-text").get_attribute("data-rule"))
+        return self
+
+    def find(self, selector: str):
+        return self.root.find_element(By.CSS_SELECTOR, selector)
+
+    def texts(self, selector: str) -> list[str]:
+        return [element.text for element in self.root.find_elements(By.CSS_SELECTOR, selector)]
+
+    def until(self, condition) -> None:
+        redrawn = [StaleElementReferenceException, NoSuchElementException]
+        WebDriverWait(self.browser, STARTS, 0.05, ignored_exceptions=redrawn).until(lambda _: condition())
+
+    def said(self, selector: str, words: str) -> None:
+        self.until(lambda: words in self.find(selector).text)
+
+    def do(self, script: str):
+        return self.browser.execute_script(f"return arguments[0].{script}", self.player)
+
+    @property
+    def choices(self) -> list[str]:
+        """The steps of the run in sight. Heartbeats are empty."""
+        return self.do("laboratory.branch.saved.taken.map((each) => each?.[0] ?? '')")
+
+    def choose(self, selector: str, words: str) -> str:
+        """Open the menu of a part of the figure, and take the choice that begins so. Returns the run's last step."""
+        before = self.choices
+        self.until(lambda: self.find(f"{selector}.lab-choice").send_keys(Keys.ENTER) or self.find(".lab-menu"))
+        items = self.root.find_elements(By.CSS_SELECTOR, ".lab-menu button")
+        next(item for item in items if item.text.startswith(words)).click()
+        self.until(lambda: self.choices != before)
+        return self.choices[-1]
+
+    def edit(self, rule: str, source: str) -> None:
+        Select(self.find(".lab-rule")).select_by_value(rule)
+        self.until(lambda: self.find(".lab-text").get_attribute("data-rule") == rule)
+        self.browser.execute_script("arguments[0].value = arguments[1]", self.find(".lab-text"), source)
+        self.find(".lab-play").click()
+
+    def link(self) -> str:
+        return self.do("laboratory.trying(() => ConsensusLab.linkTo(arguments[0].laboratory))")

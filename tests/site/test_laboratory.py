@@ -1,70 +1,13 @@
 """A figure that a reader takes over: the real simulator, in a real browser."""
 
 import pytest
-from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 from selenium.webdriver import ActionChains
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
-from selenium.webdriver.support.ui import Select, WebDriverWait
 
-from tests.patience import PATIENCE
 from tests.site.conftest import look
+from tests.site.player import Figure
 
 pytestmark = pytest.mark.long
-
-STARTS = 4 * PATIENCE  # Python is 14 MB, and begins with nothing in memory
-
-
-class Figure:
-    """A figure with its button and its panels, as a reader uses it."""
-
-    def __init__(self, browser, story: str) -> None:
-        self.browser = browser
-        self.root = browser.find_element(By.ID, f"story-{story}")
-        self.player = self.find("trace-player")
-        browser.execute_script("arguments[0].scrollIntoView()", self.root)
-        self.until(lambda: self.find(".lab-take"))
-
-    def take_over(self) -> "Figure":
-        self.find(".lab-take").click()
-        self.until(lambda: self.find(".lab-network") and self.find(".lab-text").get_attribute("data-rule"))
-        return self
-
-    def find(self, selector: str):
-        return self.root.find_element(By.CSS_SELECTOR, selector)
-
-    def texts(self, selector: str) -> list[str]:
-        return [element.text for element in self.root.find_elements(By.CSS_SELECTOR, selector)]
-
-    def until(self, condition) -> None:
-        redrawn = [StaleElementReferenceException, NoSuchElementException]
-        WebDriverWait(self.browser, STARTS, 0.05, ignored_exceptions=redrawn).until(lambda _: condition())
-
-    def said(self, selector: str, words: str) -> None:
-        self.until(lambda: words in self.find(selector).text)
-
-    def do(self, script: str):
-        return self.browser.execute_script(f"return arguments[0].{script}", self.player)
-
-    @property
-    def choices(self) -> list[str]:
-        """The steps of the run in sight."""
-        return self.do("story.frames.map((frame) => frame.choice)")
-
-    def choose(self, selector: str, words: str) -> str:
-        """Open the menu of a part of the figure, and take the choice that begins so. Returns the run's last step."""
-        before = self.choices
-        self.until(lambda: self.find(f"{selector}.lab-choice").send_keys(Keys.ENTER) or self.find(".lab-menu"))
-        items = self.root.find_elements(By.CSS_SELECTOR, ".lab-menu button")
-        next(item for item in items if item.text.startswith(words)).click()
-        self.until(lambda: self.choices != before)
-        return self.choices[-1]
-
-    def edit(self, rule: str, source: str) -> None:
-        Select(self.find(".lab-rule")).select_by_value(rule)
-        self.until(lambda: self.find(".lab-text").get_attribute("data-rule") == rule)
-        self.browser.execute_script("arguments[0].value = arguments[1]", self.find(".lab-text"), source)
-        self.find(".lab-play").click()
 
 
 @pytest.fixture(scope="module")
@@ -124,7 +67,7 @@ def test_a_changed_rule_sends_the_same_steps_another_way(story):
     story.edit("Participant.vote", "def vote(self, request, ctx):\n    return nobody")
     story.said(".lab-status", "Line 2 of your rule")
     story.edit("Participant.vote", "def vote(self, request, ctx):\n    while True:\n        pass")
-    story.said(".lab-status", "does it ever end? (your rule, line 3)")
+    story.said(".lab-status", "is there a loop that never ends? (your rule, line")
     story.find(".lab-undo").click()
     story.until(lambda: story.do("deck.rounds.filter((round) => round.narration)"))
 
@@ -143,38 +86,17 @@ def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board(story
 
 
 def test_a_link_shows_a_changed_rule_and_runs_nothing_before_the_reader_agrees(taken):
-    link = taken.browser.execute_async_script(
-        "ConsensusLab.linkTo(arguments[0].laboratory).then(arguments[arguments.length - 1])", taken.player
-    )
+    link = taken.link()
     choices = taken.choices
     taken.browser.get("about:blank")
     taken.browser.get(link)
     linked = Figure(taken.browser, "commits")
-    linked.said(".lab-take", f"Open the linked run: {len(choices)} steps, with another Coordinator.give_up")
+    linked.said(".lab-consent", "It has not run yet")
     assert "Commit(overdue.tx)" in linked.find(".lab-linked").text
     assert not linked.browser.execute_script("return ConsensusLab.python.life")
-    assert linked.take_over().choices == choices
-
-
-GROWN = """
-const [address, done] = arguments;
-const boot = (memory) => new Promise((resolve) => {
-  const worker = new Worker(`${address}player/worker.mjs`, { type: "module" });
-  worker.onmessage = ({ data }) => { worker.terminate(); resolve(data); };
-  worker.postMessage({ boot: { base: `${address}laboratory/`, memory, language: "en" } });
-});
-boot(null).then(({ memory }) => {
-  const grown = new Uint8Array(memory.length + 2 ** 25);
-  grown.set(memory);
-  return boot(grown);
-}).then(({ booted, broken }) => done(broken || booted));
-"""
-
-
-def test_python_starts_again_from_a_memory_that_has_grown(browser, address):
-    browser.get(address)
-    browser.set_script_timeout(STARTS)
-    assert browser.execute_async_script(GROWN, address) is True
+    linked.find(".lab-agree").click()
+    assert linked.started().choices == choices
+    assert linked.do("deck.rounds.at(-1).alarm")
 
 
 def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):

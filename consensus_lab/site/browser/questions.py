@@ -75,19 +75,25 @@ def _answer(question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) ->
                 return followed
             case "follow":
                 return story.follow(question, tell)
-            case "take":
-                return story.take(question["run"], question["place"], question["choice"])
-            case "offers":
-                return story.offers(question["run"], question["place"])
-            case "way":
-                return story.runs[question["run"]].up_to(question["place"]).saved()
-            case "view":
-                return story.view(question["run"], question["place"])
-            case "text":
-                return story.text(question["run"], question["place"])
-            case "experiment":
-                return story.experiment(question["run"], question["place"], question["text"], question.get("node"))
-            case "search":
-                return story.search(question["run"], question["place"], question["bound"], tell)
-            case unknown:
-                raise ValueError(f"there is no question {unknown!r}")
+        return _at_a_place(story, question, tell)
+
+
+def _at_a_place(story: LiveStory, question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) -> Any:
+    run, place = question["run"], question["place"]
+    match question["ask"]:
+        case "take":
+            return story.take(run, place, question["choice"])
+        case "experiment":
+            return story.experiment(run, place, question["text"], question.get("node"))
+        case "offers":
+            return story.offers(run, place)
+        case "view":
+            return story.view(run, place)
+        case "way":
+            return story.runs[run].up_to(place).saved()
+        case "text":
+            return story.text(run, place)
+        case "search":
+            return story.search(run, place, question["bound"], tell)
+        case unknown:
+            raise ValueError(f"there is no question {unknown!r}")

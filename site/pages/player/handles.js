@@ -80,7 +80,8 @@
     choosable(element, offers, name, place) {
       const can = offers.length > 0, { laboratory } = this;
       element.classList.toggle("lab-choice", can);
-      for (const [key, value] of Object.entries({ role: "button", tabindex: 0, "aria-haspopup": "menu", "aria-label": name }))
+      const label = element.matches(".lab-message, [data-node]") ? {} : { "aria-label": name }; // these show their own names
+      for (const [key, value] of Object.entries({ role: "button", tabindex: 0, "aria-haspopup": "menu", ...label }))
         if (can) element.setAttribute(key, value); else element.removeAttribute(key);
       // Without preventDefault the key that opens the menu would also press the menu's first button.
       const open = (event) => {

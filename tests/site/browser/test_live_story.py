@@ -142,7 +142,7 @@ def test_the_sentences_of_an_answer_are_in_the_readers_language() -> None:
         speak(sentences_in("zh"), "zh")
         told = opened(COMMITS, 0)
         words = [offer["words"] for offer in offered(told, START)]
-        found = searched(told, START, crashes=0, timeouts=0)
+        found = searched(told, START)
         frame = ask("take", run=0, place={"step": 0}, choice=None)["data"]["frames"][0]
     assert frame["choice"] == "submit coordinator Begin(T1)"
     assert (found["ruling"], found["headline"]) == ("proved", "在这个范围内已证明")

@@ -1,0 +1,131 @@
+"""The playground in a real browser, and the links that hold a run."""
+
+import base64
+import json
+import zlib
+
+import pytest
+from selenium.webdriver import ActionChains
+from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import Select
+
+from consensus_lab.board.legend import marks
+from consensus_lab.scenarios.scenario import load_scenario
+from tests.site.conftest import look
+from tests.site.player import Figure
+from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401
+
+pytestmark = pytest.mark.long
+
+VOTE = "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)  # <b>no</b>"
+
+
+def packed(**run) -> str:
+    data = zlib.compress(json.dumps({"version": 2, "story": "zab", "edits": {}, "taken": []} | run).encode(), wbits=-15)
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def visit(browser, link: str, story: str = "") -> Figure:
+    browser.get("about:blank")
+    browser.get(link)
+    return Figure(browser, story)
+
+
+def switch_to(board: Figure, name: str) -> None:
+    Select(board.find(".lab-boards")).select_by_value(name)
+    board.said(".story-command", name)
+
+
+def test_it_plays_by_itself_waits_for_the_reader_and_goes_on_after_a_fault(browser, address):
+    board = visit(browser, address + "playground.html").started()
+    Select(board.find(".tp-speed")).select_by_value("16")
+    board.said(".lab-status", "waits for you")
+    board.find(".lab-switches [data-key=n3] button").send_keys(Keys.ENTER)
+    board.said("[data-node=n2]", "leader")
+    board.said(".lab-status", "waits for you")
+    assert browser.switch_to.active_element.text == "Restart", "the keyboard has kept its place"
+
+    choices, last = board.choices, board.do("round")
+    board = visit(browser, board.link()).started()
+    assert (board.choices, board.do("round")) == (choices, last)
+    board.find(".tp-board").send_keys(Keys.HOME)
+    board.said(".tp-caption", "Nothing has happened yet")
+    board.find(".tp-view").click()
+    board.until(lambda: board.do("view") == "steps")
+    for step in (1, choices.index("crash n3") + 1):  # too far apart for one answer
+        board.do(f"go({step})")
+        board.said(".tp-fact", choices[step - 1].replace("->", "→"))
+    browser.execute_script("ConsensusLab.python.end('')")
+    assert board.choose(".lab-network", "cut n1 off").startswith("partition"), "a new Python is told the run"
+
+
+def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tmp_path):
+    look(browser, prefers_reduced_motion="reduce")
+    board = visit(browser, address + "playground.html?board=paxos").started()
+    Select(board.find("[name=nodes]")).select_by_value("5")
+    board.until(lambda: board.find(".lab-switches [data-key=a5]"))
+    board.find(".lab-line").send_keys("<u>饺子</u>", Keys.ENTER)
+    board.said(".tp-caption", "<u>饺子</u>")
+    assert board.texts("u") == []
+    choices = board.choices
+
+    switch_to(board, "zookeeper")
+    board.said(".lab-examples", "create")
+    board.find(".lab-line").send_keys("fly /moon", Keys.ENTER)
+    board.said(".lab-status", "The commands here are")
+    board.find(".lab-experiments [data-key=add]").click()
+    board.until(lambda: board.find(".lab-switches [data-key=c3]"))
+
+    switch_to(board, "paxos")
+    browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(tmp_path)})
+    board.find(".lab-download").click()
+    file = tmp_path / "paxos.txt"
+    board.until(lambda: file.exists() and file.stat().st_size)
+    performance = load_scenario(str(file)).perform()
+    assert [str(step.choice) for step in performance.trace] == choices
+    assert "a5" in performance.start.machines
+
+
+@pytest.mark.parametrize(("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")])
+def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, address, axe, folder, width, scheme):  # noqa: F811
+    look(browser, width=width, prefers_color_scheme=scheme)
+    run = packed(origin={"fresh": True, "variants": ["window=1"]}, taken=[["crash n1", 0]])
+    board = visit(browser, f"{address}{folder}playground.html#board&run={run}").started()
+    board.find(".lab-rules summary").click()
+    browser.execute_script(axe)
+    browser.execute_async_script(SETTLE)
+    assert browser.execute_async_script(RUN) == []
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= width
+    board.find(".tp-explain").send_keys(Keys.ENTER)
+    board.until(lambda: browser.find_element(By.CSS_SELECTOR, ".tp-key[open]"))
+    assert (marks()["lost"].meaning in browser.find_element(By.CSS_SELECTOR, ".tp-key").text) == (not folder)
+    assert browser.execute_async_script(RUN) == []
+    ActionChains(browser).send_keys(Keys.ESCAPE).perform()
+    assert browser.switch_to.active_element == board.find(".tp-explain")
+
+
+def test_a_link_of_the_first_version_opens_and_its_code_can_be_declined(browser, address):
+    taken = ["submit coordinator Begin(T1)", "deliver coordinator -> p1 VoteRequest(T1)", "crash p2"]
+    run = packed(version=1, story="two-phase-commit/commits", edits={"Participant.vote": VOTE}, taken=taken)
+    figure = visit(browser, f"{address}two-phase-commit.html#story-commits&run={run}", "commits")
+    figure.said(".lab-linked", "<b>no</b>")
+    figure.find(".lab-decline").click()
+    assert figure.started().choices == taken
+    assert figure.do("laboratory.edits") == {}
+
+
+def test_a_bad_link_gets_a_sentence_and_starts_no_python(browser, address):
+    board = visit(browser, f"{address}playground.html#board&run=")
+    for run, sentence in [
+        (packed(version=3), "newer version"),
+        (packed()[:-9], "damaged"),
+        (packed(padding=" " * 20_000_000), "too long"),
+        (packed(story="mine.py"), "damaged"),
+        (packed(taken=[None] * 20_001), "too long"),
+        (packed(edits={"Leader.submit": ["code"]}), "damaged"),
+        (packed(edits={"Leader.submit": "# harmless\rprint(1)"}), "cannot be seen"),
+    ]:
+        browser.execute_script("location.hash = arguments[0]", f"board&run={run}")
+        board.said(".lab-note", sentence)
+    assert not browser.execute_script("return ConsensusLab.python.life")
