@@ -6,13 +6,16 @@ from functools import cache
 
 import pytest
 
+from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, Telling, deck_of
 from consensus_lab.board.legend import in_sight
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg import svg
 from consensus_lab.board.terminal import draw
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.sim.faults import Crash, Pause, Recover
 from consensus_lab.zookeeper.serve.recordings.following import Following
+from tests.board.whole_picture import flaws
 
 pytestmark = pytest.mark.long
 
@@ -89,3 +92,27 @@ def test_a_partition_of_real_servers_is_drawn_at_once_and_until_it_heals(tmp_pat
         live.extend(followed.news())
         seen.append("n3 ✂" in screen(live.slide(live.last)))
     assert seen == [False, True, False]
+
+
+def branch(story, at, *faults, rounds=8):
+    """The slides of the rounds after these faults."""
+    told = deck(story)
+    other = Deck(told.start, told.steps[: told.cursor_of(at)], told.telling.up_to(told.cursor_of(at)))
+    for fault in faults:
+        other.extend([other.world(other.last).step(fault)])
+    for _ in range(rounds):
+        other.extend(next_round(other))
+    return [other.slide(place) for place in range(at + 1, other.last + 1)]
+
+
+def test_a_master_that_has_stepped_down_does_not_lead_while_it_deletes_its_node():
+    told = " ".join(slide.sentence for slide in branch("zookeeper/master-lost", 2, Crash("zk"), Recover("zk")))
+    assert (told.count("c1 stops leading"), told.count("c1 leads")) == (1, 0)
+
+
+def test_the_overdue_buckets_of_a_paused_server_are_drawn():
+    assert [flaw for slide in branch("zookeeper/buckets", 4, Pause("zk")) for flaw in flaws(slide)] == []
+
+
+def test_pings_do_not_make_a_client_forget_its_last_answer():
+    assert branch("zookeeper/lost-update", 4, rounds=16)[-1].scene.cards[0].badge.text == "has read '11'"

@@ -13,7 +13,7 @@ from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.text import width_of, wrapped
-from consensus_lab.kernel.picture import Board, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
+from consensus_lab.kernel.picture import Board, Brace, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
 from consensus_lab.scenarios.scenario import load_scenario
 
 NODES = ("n1", "n2", "n3")
@@ -41,6 +41,12 @@ def test_columns_that_are_out_of_sight_are_counted():
     text = drawn(row_of(*(f"value{number}" for number in range(20)))).plain()
     assert "value19" in text
     assert f"‹ {20 - text.count('value')} more" in text
+
+
+def test_a_brace_and_the_count_of_hidden_columns_need_no_line_below_the_picture():
+    grid = row_of(*(f"value{number}" for number in range(20)))
+    grid = grid._replace(columns=dict.fromkeys(grid.columns, Column(Chip("head"))), brace=Brace(18, 19, "window"))
+    assert [len(drawn(grid, height=height).lines) for height in range(12, 25)] == [*range(12, 25)]
 
 
 def test_control_characters_are_written_out():

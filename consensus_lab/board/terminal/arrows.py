@@ -151,7 +151,11 @@ def _label(canvas: Canvas, gap: Gap, x: int, y: int, node: Address, text: str) -
     for parts in ((text,), _halves(text), wrapped(text, max(room, 1))):
         if max(map(width_of, parts), default=0) > room or " ".join(parts) != text:
             continue
-        choices = {1: [(y - 1,), (y,)], 2: [(y - 1, y + 1), (y - 1, y), (y, y + 1)], 3: [(y - 1, y, y + 1)]}
+        choices: dict[int, list[tuple[int, ...]]] = {
+            1: [(y - 1,), (y,)],
+            2: [(y - 1, y + 1), (y - 1, y), (y, y + 1)],
+            3: [(y - 1, y, y + 1)],
+        }
         for lines in choices.get(len(parts), []):
             if all(
                 line in gap.lines(node)

@@ -135,7 +135,7 @@ def draw_grid(canvas: Canvas, frame: Frame, place: int, plan: Plan, area: Area) 
         if row not in nodes:
             canvas.put(heads + plan.inner_width - 1 - width_of(row), lines[row], row, "grey", bold=True)
     if lines:
-        _cells(canvas, frame, place, plan, heads + plan.inner_width + 1, lines)
+        _cells(canvas, frame, place, plan, heads + plan.inner_width + 1, lines, area.top + area.height)
     beside = {row: y for row, y in lines.items() if row in nodes}
     top = max(area.top, min([*beside.values(), *outer.values()], default=0) - 3)
     outer = {node: y for node, y in outer.items() if node in nodes}
@@ -163,7 +163,7 @@ def _in_sight(plan: Plan, place: int, left: int) -> Iterator[tuple[int, int]]:
         x += plan.widths[at]
 
 
-def _cells(canvas: Canvas, frame: Frame, place: int, plan: Plan, left: int, lines: dict[str, int]) -> None:
+def _cells(canvas: Canvas, frame: Frame, place: int, plan: Plan, left: int, lines: dict[str, int], end: int) -> None:
     grid, xs = frame.scenes[place].board.body, dict(_in_sight(plan, place, left))
     assert isinstance(grid, Grid)
     reach = plan.inner.size // 2 + 1
@@ -183,10 +183,11 @@ def _cells(canvas: Canvas, frame: Frame, place: int, plan: Plan, left: int, line
                 size = sum(plan.widths[column] for column in seen) - plan.space
                 chip = chip if width_of(text_of(chip)) + 2 <= size else chip._replace(text="")
                 canvas.chip(xs[seen[0]], lines[row], size, chip, plan.inner.size)
-    _brace(canvas, grid, frame.keys, xs, plan, (above, below))
+    margins = [above, *(y for y in (below, below + 1) if y < end)]
+    _brace(canvas, grid, frame.keys, xs, plan, margins)
     hidden = [at for at, key in enumerate(frame.keys) if key in grid.columns and at not in xs]
     before = sum(at < plan.firsts[place] for at in hidden)
-    _hidden(canvas, before, len(hidden) - before, left, left + plan.room, (above, below))
+    _hidden(canvas, before, len(hidden) - before, left, left + plan.room, margins)
 
 
 def _brace(canvas: Canvas, grid: Grid, keys: list[Any], xs: dict[int, int], plan: Plan, lines: Sequence[int]) -> None:
@@ -199,7 +200,7 @@ def _brace(canvas: Canvas, grid: Grid, keys: list[Any], xs: dict[int, int], plan
     x, size = xs[covered[0]], sum(plan.widths[at] for at in covered) - plan.space
     text, need = f" {grid.brace.text} ", width_of(grid.brace.text) + 2
     starts = [x + (size - need) // 2] if need + 2 <= size else [x + size, x - need]
-    for y, corners in ((lines[0], "┌┐"), (lines[1], "└┘"), (lines[1] + 1, "└┘")):
+    for y, corners in zip(lines, ("┌┐", "└┘", "└┘"), strict=False):
         start = next((start for start in starts if canvas.is_free(start, y, need)), None)
         if start is not None and canvas.is_free(x, y, size):
             canvas.put(x, y, corners[0] + "─" * (size - 2) + corners[1], "grey")
@@ -207,18 +208,13 @@ def _brace(canvas: Canvas, grid: Grid, keys: list[Any], xs: dict[int, int], plan
             return
 
 
-def _hidden(canvas: Canvas, before: int, after: int, left: int, right: int, lines: tuple[int, int]) -> None:
-    """Say how many columns are out of sight."""
-    if before:
-        text = tr("‹ {count} more", count=before)
-        x = left - 1 - width_of(text)
-        y = next((y for y in lines if canvas.is_free(x - 1, y, width_of(text) + 1)), lines[1] + 1)
-        canvas.put(max(x, 0), y, text, "grey")
-    if after:
-        text = tr("{count} more ›", count=after)
-        x = right - width_of(text)
-        y = next((y for y in lines if canvas.is_free(x - 1, y, width_of(text) + 1)), lines[1] + 1)
-        canvas.put(x, y, text, "grey")
+def _hidden(canvas: Canvas, before: int, after: int, left: int, right: int, lines: Sequence[int]) -> None:
+    """Say how many columns are out of sight: at that edge of the cells, or as near to it as there is room."""
+    earlier, later = tr("‹ {count} more", count=before), tr("{count} more ›", count=after)
+    for text, edge in [(later, right)] * bool(after) + [(earlier, left - 1)] * bool(before):
+        size = width_of(text)
+        places = ((x, y) for x in range(edge - size, 0, -1) for y in lines if canvas.is_free(x - 1, y, size + 1))
+        canvas.put(*next(places, (0, lines[0])), text, "grey")
 
 
 def _splits(canvas: Canvas, scene: Scene, lines: dict[str, int], left: int, right: int, rows: Stack) -> None:

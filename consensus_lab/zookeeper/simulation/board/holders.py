@@ -8,7 +8,7 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.simulation.board.reading import held_by, in_flight, past, server_of
+from consensus_lab.zookeeper.simulation.board.reading import held_by, in_flight, past_without_pings, server_of
 from consensus_lab.zookeeper.simulation.cast import STORE
 from consensus_lab.zookeeper.simulation.messages import Delete, GetChildren, Reply
 from consensus_lab.zookeeper.wire.paths import parent_of
@@ -42,7 +42,7 @@ def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
     """The lock whose latest list, read or still on its way, has this client first in line."""
     lives, path, granted = getattr(view.processes[name], "lives", 0), "", False
     prefix = f"{name}-{lives + 1}__" if lives else f"{name}__"
-    words = [word for moment in past(view, name) for word in (moment.word, *moment.outcome.sent)]
+    words = [word for moment in past_without_pings(view, name) for word in (moment.word, *moment.outcome.sent)]
     if has_node or getattr(view.processes[name], "state", None) is KeeperState.CONNECTED:  # else it never reads them
         words += [word for _, to, word in in_flight(view) if to == name]
     for word in words:

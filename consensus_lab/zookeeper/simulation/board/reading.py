@@ -7,6 +7,7 @@ are the only places that know its attributes.
 from __future__ import annotations
 
 from functools import lru_cache
+from itertools import takewhile
 from typing import Any
 
 from consensus_lab.kernel import Address, View
@@ -17,7 +18,7 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, ServerView
-from consensus_lab.zookeeper.simulation.messages import Connect, Ping, SetWatches, Turn
+from consensus_lab.zookeeper.simulation.messages import Connect, Ping, Pong, SetWatches, Tick, Turn
 from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -60,6 +61,11 @@ def past(view: View, node: Address, most: int | None = RECENT) -> list[Moment]:
     return moments
 
 
+def past_without_pings(view: View, name: Address) -> list[Moment]:
+    """The last moments of a client. Pings do not count, or else its picture would change while nothing happens."""
+    return [moment for moment in past(view, name, None) if not isinstance(moment.word, Tick | Pong)][-RECENT:]
+
+
 def held_by(view: View, name: Address) -> tuple[str, ...]:
     """The critical sections of a client. One that has just left a lock's section holds it until its node is deleted."""
     client: Any = view.processes.get(name)
@@ -67,7 +73,8 @@ def held_by(view: View, name: Address) -> tuple[str, ...]:
         return tuple(client.holds) if client else ()
     deleting = {call.removeprefix("delete ") for call in client.view.pending}
     parents = {parent_of(node.path) for node in server_of(view).nodes if node.owner and node.path in deleting}
-    left = (moment.before.holds for moment in past(view, name, 4) if isinstance(moment.word, Turn))
+    recent = takewhile(lambda moment: moment.after.state is KeeperState.CONNECTED, reversed(past(view, name, 4)))
+    left = (moment.before.holds for moment in recent if isinstance(moment.word, Turn))
     return tuple(section for sections in left for section in sections if section in parents)
 
 

@@ -124,7 +124,13 @@ def _of_store(event: Event) -> Iterator[str]:
 
 def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     """Requests that the server has carried out, those that wait in it, and those that have not reached it yet."""
-    yield from deeds([call for call in calls if call.answered_at >= first])
+    answered = [call for call in calls if call.answered_at >= first]
+    absent = in_order(
+        call.client for call in answered if call.place < first and not hears_server(event.after, call.client)
+    )
+    if absent:
+        yield tr("the server finishes the earlier requests of {who}", who=absent)
+    yield from deeds([call for call in answered if call.client not in absent])
     for call in calls:
         if call.place >= first and call.answer is None:
             held = tr("Prep checks the write of {who}, which then waits in Sync for the disk", who=call.client)
@@ -201,7 +207,7 @@ def _of_recipe(event: Event, name: Address, held: Held) -> Iterator[str]:
     was_over, end = (getattr(view.processes[name], "recipe_ended", "") for view in (event.before, event.after))
     if has and not had:
         yield "works" if not has[0].startswith("/") else "leads" if is_election(has) else "holds"
-    elif is_election(had) and not has:
+    elif is_election(had) and not has and getattr(event.after.processes[name], "recipe", None):
         yield "stops"
     if end and not was_over:
         yield "failed" if end.startswith("raised") else "finished"

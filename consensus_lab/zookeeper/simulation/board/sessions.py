@@ -118,11 +118,18 @@ def _at_server(view: View, name: Address, ends: dict[Address, float]) -> Bar:
 
 
 def _ends(view: View) -> dict[Address, float]:
-    """When the newest session of each client expires, if the server hears no more of it."""
+    """When the newest session of each client expires, if the server hears no more of it.
+
+    A paused server ends no session, so one that is overdue lasts at least until now.
+    """
     sessions = server_of(view).sessions
     newest = {client: number for number, (client, _) in enumerate(sessions, 1) if client}
     due = dict(_deadlines(view))
-    return {client: due[number] for client, number in newest.items() if number in due and sessions[number - 1][1]}
+    return {
+        client: max(due[number], now(view))
+        for client, number in newest.items()
+        if number in due and sessions[number - 1][1]
+    }
 
 
 def _deadlines(view: View) -> Iterator[tuple[int, float]]:

@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     in_flight,
     is_running,
     past,
+    past_without_pings,
     saved_by_server,
     server_of,
 )
@@ -104,7 +105,9 @@ def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
         return Chip(tr("failed"), "red") if client.recipe_ended.startswith("raised") else Chip(tr("finished"), "grey")
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
-    heard = [moment.word for moment in past(view, name) if isinstance(moment.word, Event | Reply | Refused)]
+    heard = [
+        moment.word for moment in past_without_pings(view, name) if isinstance(moment.word, Event | Reply | Refused)
+    ]
     if heard and isinstance(heard[-1], Event):
         return Chip(tr("woken"), "amber")
     return _waiting(name, client, server) if client.recipe else _last_answer(heard)

@@ -10,7 +10,13 @@ from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation.board.calls import calls_in
-from consensus_lab.zookeeper.simulation.board.reading import client_names, connection_chip, past, server_of
+from consensus_lab.zookeeper.simulation.board.reading import (
+    client_names,
+    connection_chip,
+    past,
+    past_without_pings,
+    server_of,
+)
 from consensus_lab.zookeeper.simulation.board.words import quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.messages import AddWatch, Create, Delete, Event, SetData
@@ -90,6 +96,6 @@ def _writes(view: View) -> Iterator[tuple[str, Item]]:
 
 
 def _events(view: View, name: Address) -> Iterator[tuple[str, Item]]:
-    events = (moment.word for moment in past(view, name) if isinstance(moment.word, Event))
+    events = (moment.word for moment in past_without_pings(view, name) if isinstance(moment.word, Event))
     for place, event in enumerate(events):
         yield f"{place:03}", Item(Chip(NAMES[event.type.name], "violet", "hollow", fleeting=True), event.path)
