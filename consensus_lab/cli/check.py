@@ -23,6 +23,7 @@ from consensus_lab.check.fuzz.counterexample import in_few_lines
 from consensus_lab.check.liveness.eventually import Eventually
 from consensus_lab.check.liveness.fairness import FAIRNESS, Fairness
 from consensus_lab.check.story import Disagreement, Story
+from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, example
 from consensus_lab.cli.arguments import Megabytes, ScenarioName, Seconds, Target, cast_option, coverage_option
 from consensus_lab.cli.lint import refuse_nondeterministic
@@ -148,13 +149,21 @@ def command(target: str, parameters: str, coverage: bool, **options: Any) -> Non
         exploration, claim = prepared(target, parameters, options)
     refuse_nondeterministic(target)
     try:
-        with watching() if coverage else nullcontext() as reached, ProgressLine() as line, rule_limit():
+        with (
+            watching() if coverage else nullcontext() as reached,
+            unused_rules(exploration.cast) as unused,
+            ProgressLine() as line,
+            rule_limit(),
+        ):
             verdict = exploration.judge(claim, (lambda now: line.show(live(now))) if line.visible else None)
     except (Unfreezable, NotDeterministic, Disagreement) as error:
         raise BadInput(str(error)) from None
     heading, _, rest = in_clauses(str(verdict)).partition("\n")
-    click.secho(heading, fg=COLOURS[EXIT_CODES[verdict.ruling]], bold=True)
+    weak = verdict.proved and unused()
+    click.secho(heading, fg="yellow" if weak else COLOURS[EXIT_CODES[verdict.ruling]], bold=True)
     click.echo(rest)
+    if weak:
+        click.secho(warning(weak), fg="yellow")
     if verdict.story:
         click.echo(in_few_lines(verdict.story) if verdict.story.cast.service else in_clauses(verdict.story.told()))
         for comparison in compared(verdict.story):

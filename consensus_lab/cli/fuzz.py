@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
+from itertools import takewhile
 from typing import NoReturn
 
 import click
@@ -34,6 +35,7 @@ from consensus_lab.check.fuzz.report import more_failures, searched
 from consensus_lab.check.fuzz.schedules import usual_schedule
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement
+from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, example, fail
 from consensus_lab.cli.arguments import SEED, Seconds, Target, cast_option, coverage_option
 from consensus_lab.cli.lint import refuse_nondeterministic
@@ -57,6 +59,7 @@ from consensus_lab.sweep.tally import Row
 
 QUIETLY = 10  # seconds between two lines of progress without a terminal
 MANY = 5_000  # from this many seeds on, it pays to start more processes
+WATCHED = 50_000  # events that are played again, to see which rules run
 SEARCH = 30  # time limit in seconds of the search for the shortest run
 NO_RULE_RAISES = Invariant("RULES", "no rule raises an exception", lambda view: None)
 """Every search stops at a rule that raises. This is its claim if the cast has none."""
@@ -128,7 +131,7 @@ def command(
     cast = cast_of(target, read_parameters(parameters))
     refuse_nondeterministic(target)
     numbers: Sequence[int] = [seed] if seed is not None else range(1, seeds + 1)
-    with watching() if coverage else nullcontext() as reached:
+    with watching() if coverage else nullcontext() as reached, unused_rules(cast) as unused:
         campaign: Campaign | ParallelCampaign = (here := prepared(cast, faults, steps, schedule, minority_down))
         if not coverage and workers != 1 and (workers or len(numbers) >= MANY):
             left = seconds - (time.monotonic() - since)
@@ -136,6 +139,7 @@ def command(
         try:
             with rule_limit():
                 failure, stopped = played(campaign, numbers, seconds, lambda: time.monotonic() - since)
+                never_ran = "" if failure or stopped else rules_that_never_ran(here, campaign, numbers, unused)
         except (Unfreezable, NotDeterministic) as error:
             raise BadInput(str(error)) from None
     if reached is not None:
@@ -143,7 +147,7 @@ def command(
         print_coverage(reached)
         click.echo()
     if failure is None:
-        sys.exit(conclude(campaign, len(numbers), stopped))
+        sys.exit(conclude(campaign, len(numbers), stopped, never_ran))
     repeat = partial(again, target, cast=parameters, faults=faults, schedule=schedule, steps=steps, down=minority_down)
     refuted(here, failure, numbers, campaign.statistics.runs, repeat, shrink=shrink, shortest=shortest)
 
@@ -322,16 +326,26 @@ def tell_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
             click.echo(in_clauses(verdict.story.told()))
 
 
-def conclude(campaign: Campaign | ParallelCampaign, wanted: int, stopped: str | None) -> int:
+def rules_that_never_ran(here: Campaign, played: object, seeds: Sequence[int], unused: Callable[[], set[str]]) -> str:
+    """The warning, if there are any. What ran in other processes is not seen, so their first seeds are played again."""
+    if unused() and played is not here:
+        here = Campaign(here.cast, here.menu, steps=here.steps, schedule=here.schedule)
+        here.run(takewhile(lambda _: unused(), seeds), events=WATCHED)
+    return warning(unused(), here.statistics.runs) if unused() else ""
+
+
+def conclude(campaign: Campaign | ParallelCampaign, wanted: int, stopped: str | None, never_ran: str = "") -> int:
     """Print what happened in these seeds, and return the exit code."""
     statistics = campaign.statistics
     survived = f"{f'{statistics.runs:,} of ' if stopped else ''}{count(wanted, 'seed')} survived"
     weak = weaknesses(campaign)
-    click.secho(in_clauses(survived), fg="yellow" if weak or stopped else "green", bold=True)
+    click.secho(in_clauses(survived), fg="yellow" if weak or stopped or never_ran else "green", bold=True)
     for name, text in details(campaign, stopped):
         click.echo(in_clauses(f"  {name + ':':<10}{text}"))
     for sentence in weak:
         click.secho(in_clauses(f"  weak:     {sentence}"), fg="yellow")
+    if never_ran:
+        click.secho(never_ran, fg="yellow")
     return ExitCode.INCONCLUSIVE if stopped or not statistics.decisions else ExitCode.SUCCESS
 
 

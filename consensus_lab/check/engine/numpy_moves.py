@@ -207,6 +207,7 @@ class MoveEffects:
         return moves, effects
 
     def _find_late(self, node: int, seen: int) -> tuple[int, list[int]]:
+        self.space.timers_may_fire(seen, [self.space.cast.addresses[node]])
         fired = self.space.memos[node].firing[seen]
         return len(fired), [self._number(seen, Effect(node, *move)) for move in fired if any(move)]
 

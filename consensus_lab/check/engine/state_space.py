@@ -20,6 +20,7 @@ from consensus_lab.check.engine.kept import WHOLE_ORDER, Aspect, Aspects, all_of
 from consensus_lab.check.engine.local_states import Freezer, LocalState, LocalStates, Outcome, Packet, RuleRaised
 from consensus_lab.check.engine.network_encoding import Bag, Change, LimitReached, Link, Set, StateLayout
 from consensus_lab.check.engine.packed_state import Field
+from consensus_lab.check.engine.what_ran import RanInTimers
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision
 from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import Choice, Cut, Drop, Duplicate, Heal, Reset, World
@@ -55,6 +56,7 @@ class Space:
         """`aspects`: what to keep for the claims. `commute`: the user's word on which order all claims need."""
         self.cast = cast
         self.bound = bound
+        self._ran = RanInTimers()
         orders = [*filter(None, [commute]), *orders_in(aspects)]
         self.has_chronicle = commute is not None or WHOLE_ORDER in aspects
         self.locals = LocalStates(cast, remembers=not orders, repeats="repeats" in aspects, freeze=freeze)
@@ -155,6 +157,9 @@ class Space:
         if local.process is not None:
             for choice, outcome in local.syncs:
                 yield self._step(choice, local, outcome, seen)
+            self._ran.work_out(local)
+            if self.bound.timers != "late":
+                self.timers_may_fire(seen, (me,))
             for choice, outcome in local.firings:
                 if outcome.handled or not self.bound.skip_ignored:
                     yield self._fire(self._step(choice, local, outcome, seen), seen)
@@ -269,7 +274,15 @@ class Space:
     def is_still(self, state: int) -> bool:
         """Whether only timers, faults and repairs can change anything. Then late timers may fire."""
         views = zip(self.memos, (state & mask for mask in self.masks), strict=True)
-        return not any(seen in memo.acting for memo, seen in views)
+        if still := not any(seen in memo.acting for memo, seen in views):
+            self.timers_may_fire(state, self.cast.addresses)
+        return still
+
+    def timers_may_fire(self, state: int, nodes: Iterable[Address]) -> None:
+        """Count the rules for their timers as run, if the bound has a timeout left: see `what_ran`."""
+        for me in nodes if self._ran else ():
+            if self.bound.timeouts is None or (self.timeouts and self.timeouts.read(state) < self.most_timeouts):
+                self._ran.fire(self.local(me, state))
 
     # -- quiet --------------------------------------------------------------------------------------------------------
 

@@ -102,7 +102,9 @@ class Graph:
             if key not in self._moves:
                 self._moves[key] = tuple(self.space.moves(node, state & mask))
             found += self._moves[key]
-        return possible(found, self.space.bound)
+        found = possible(found, self.space.bound)
+        self.space.timers_may_fire(state, (str(move.choice.actor) for move in found if move.choice.verb == "fire"))
+        return found
 
     def stuck(self, number: int) -> bool:
         """Whether no node can make progress any more."""

@@ -55,8 +55,19 @@ def validity(view: View) -> str | None:
         return None
     wanted = [request.value for _, request in view.cast.requests if isinstance(request, Propose)]
     wanted += [wish(view, proposer) for proposer in proposers(view)]
-    strange = (proposal for proposal in chosen(view) if proposal.value not in wanted)
+    strange = [proposal for proposal in chosen(view) if proposal.value not in wanted]
+    if strange and not view.undisturbed and any(may_have_crashed(view, proposer) for proposer in proposers(view)):
+        return None  # a script or a viewer may have asked it for this value, and the crash has left no trace of that
     return next((f"{show(proposal)} was chosen, and no client proposed it" for proposal in strange), None)
+
+
+def may_have_crashed(view: View, proposer: Address) -> bool:
+    """Whether a proposer has used more ballots than it remembers."""
+    process = view.processes.get(proposer)
+    used = {record.ballot for record in view.journal(proposer) if isinstance(record, Round)}
+    if isinstance(process, Proposer) and process.leads:
+        return len(used - {process.ballot}) > process.tries
+    return bool(used)
 
 
 @summary

@@ -11,10 +11,9 @@ from collections.abc import Iterator
 from difflib import SequenceMatcher
 
 PROBE = "_note_line"
-"""The name by which the reader's code finds `RAN.add`."""
+"""The name by which the reader's code finds `what_ran.RAN.add`."""
 Line = tuple[str, int]
 """The name of a rule, and a line of the reader's text."""
-RAN: set[Line] = set()
 
 
 def probe_changes(rule: str, original: str, edited: list[ast.stmt]) -> set[Line]:

@@ -12,13 +12,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from consensus_lab.check import Ruling
+from consensus_lab.check.engine.what_ran import RAN
 from consensus_lab.check.fuzz.replay import Player
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.copies.invariants import fitting
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.sim import Pick
-from consensus_lab.site.browser.changed_lines import RAN, Line
+from consensus_lab.site.browser.changed_lines import Line
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words, search_in_words
 from consensus_lab.site.browser.trial_plans import trials_for
@@ -54,10 +56,15 @@ class EditCheck:
         if self.inherited:
             return self._shown(*self.inherited[0], not_to_blame())._replace(inherited=True)
         for trial, outcome in self.passed.items():
-            if outcome.unmet and not self.unedited(trial, "").unmet:
-                return self._ends_otherwise(trial, outcome)
+            if outcome.unmet and self._is_as_told(trial):
+                sentence = "With the original rules this run reaches '{goal}', and with yours it does not."
+                return self._ends_otherwise(trial, outcome, tr(sentence, goal=outcome.unmet))
         if doubt := self._doubt():
             return Finding(Ruling.UNDECIDED.value, tr("Not proved, and not refuted."), [doubt, *self._account()])
+        for trial, outcome in self.passed.items():
+            if self._is_as_told(trial) and (lacking := _decisions(self.unedited(trial, "")) - _decisions(outcome)):
+                sentence = "With the original rules this run has the decision '{decision}', and with yours it has not."
+                return self._ends_otherwise(trial, outcome, tr(sentence, decision=min(lacking)))
         return Finding(Ruling.PROVED.value, translated("proved within this bound"), self._account())
 
     def _own_outcome(self, trial: Trial) -> Outcome:
@@ -78,11 +85,16 @@ class EditCheck:
                 return Outcome()
             claims.remove(outcome.broken)
 
+    def _is_as_told(self, trial: Trial) -> bool:
+        """Whether this is a script that goes well with the original rules. Any other should change after a fix."""
+        original = self.unedited(trial, "") if isinstance(trial, Known) else None
+        return original is not None and not original.broken and not original.unmet
+
     def unedited(self, trial: Trial, claim: str) -> Outcome:
-        """What the original rules do in this trial, if only this claim is judged."""
+        """What the original rules do in this trial, if only this claim is judged; without one, if all are."""
         if claim not in trial.unedited:
             with self.edits.suspended():
-                trial.unedited[claim] = trial.outcome(judging(trial.cast, [claim]), self.tell)
+                trial.unedited[claim] = trial.outcome(judging(trial.cast, [claim]) if claim else trial.cast, self.tell)
         return trial.unedited[claim]
 
     def _shown(self, trial: Trial, outcome: Outcome, remark: str) -> Finding:
@@ -107,10 +119,7 @@ class EditCheck:
             board=trial.scenario.board if isinstance(trial, Known) else "",
         )
 
-    def _ends_otherwise(self, trial: Trial, outcome: Outcome) -> Finding:
-        remark = tr(
-            "With the original rules this run reaches '{goal}', and with yours it does not.", goal=outcome.unmet
-        )
+    def _ends_otherwise(self, trial: Trial, outcome: Outcome, remark: str) -> Finding:
         headline = tr("Not proved: your change gives this run another outcome.")
         found = self._shown(trial, outcome._replace(headline=headline), remark)
         return found._replace(ruling=Ruling.UNDECIDED.value, details=[*found.details, *self._account()])
@@ -137,7 +146,7 @@ class EditCheck:
         return [
             *(search_in_words(searched, verdict) for searched, verdict in searches if verdict and verdict.proved),
             tr(
-                "Single runs: {known} known schedules, and {runs} random runs with faults.",
+                "Single runs: {known} known schedules, and {runs} random runs, most with faults.",
                 known=sum(isinstance(trial, Known) for trial in self.passed),
                 runs=f"{sum(outcome.runs for outcome in self.passed.values()):,}",
             ),
@@ -148,6 +157,10 @@ class EditCheck:
 
 def not_to_blame() -> str:
     return tr("The original rules break this claim, too: your change has neither caused nor fixed that.")
+
+
+def _decisions(outcome: Outcome) -> set[str]:
+    return {f"{node}: {message_text(value)}" for step in outcome.steps[-1:] for node, value in step.world.decisions}
 
 
 def _proves(trial: Trial) -> bool:

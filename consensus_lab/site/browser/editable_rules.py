@@ -16,11 +16,13 @@ from functools import reduce
 from types import CodeType, FrameType, FunctionType
 from typing import Any, NamedTuple
 
+from consensus_lab.check.unused_rules import FOR_SCREENS
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World
+from consensus_lab.site.browser.completions import members_of
 
 RECIPES = "zookeeper.recipes."
 OF_PROTOCOLS = ("protocols.", "mutants.", "zookeeper.simulation.store_process")
@@ -29,7 +31,6 @@ OF_ZOOKEEPER = tuple(
     for module in ("core.processors.prep", "core.data_tree", "core.watches", "core.sessions", "client.watch_manager")
 )
 """The parts of ZooKeeper that the lessons are about. They are offered where no client runs a recipe."""
-FOR_SCREENS = {"displays", "facts", "waits_for", "arrival", "deed"}
 OF_RECIPES = {"__aenter__", "__aexit__"}
 
 
@@ -83,7 +84,7 @@ def editable_rules(performance: Performance) -> dict[str, Editable]:
     return found
 
 
-def listed(rules: dict[str, Editable], taught: Sequence[Sequence[str]]) -> list[dict[str, str]]:
+def listed(rules: dict[str, Editable], taught: Sequence[Sequence[str]]) -> list[dict[str, Any]]:
     """The rules in groups, for the editor.
 
     `taught` has the file and the name of each function on the page, the nearest first. Those in the figure's own
@@ -105,7 +106,10 @@ def listed(rules: dict[str, Editable], taught: Sequence[Sequence[str]]) -> list[
     for group, members in groups.items():
         for rule in members:
             group_of.setdefault(rule.name, group)
-    return [{"rule": name, "group": group} for name, group in group_of.items()]
+    known = {owner: members_of(owner) for owner in {rule.owner for rule in rules.values()} if isinstance(owner, type)}
+    return [
+        {"rule": name, "group": group, "members": known.get(rules[name].owner, {})} for name, group in group_of.items()
+    ]
 
 
 def _called(performance: Performance) -> dict[tuple[str, str], bool]:

@@ -16,12 +16,12 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import Any
 
+from consensus_lab.check.engine.what_ran import RAN
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.process import Rule
 from consensus_lab.language.sentences import tr
-from consensus_lab.site.browser.changed_lines import PROBE, RAN, Line, probe_changes
+from consensus_lab.site.browser.changed_lines import PROBE, Line, probe_changes
 from consensus_lab.site.browser.editable_rules import Editable, function_in
-from consensus_lab.site.browser.loop_limit import limit_loops
 
 FILE = "your rule"
 """The name of the reader's text, in tracebacks."""
@@ -133,7 +133,6 @@ def _read(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
         raise BadRule(error.lineno and error.lineno - 1, f"{type(error).__name__}: {error.msg}") from None
     except Exception as error:
         raise BadRule(line_in_rule(error), f"{type(error).__name__}: {error}") from None
-    limit_loops(code)
     written = dict(vars(known["Edited"]))
     for function in filter(None, map(function_in, written.values())):
         if function.__code__.co_freevars == ("__class__",) and function.__closure__:

@@ -10,7 +10,7 @@ from consensus_lab.board.default import role_of
 from consensus_lab.check import Verdict
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.display import message_text
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.sim import WorldStep
 
 FEWEST_STATES = 100
@@ -33,11 +33,8 @@ class Finding(NamedTuple):
 
 def cast_in_words(cast: Cast) -> str:
     """``2 proposers, 3 acceptors, 1 learner (requests: p1 Propose red, p2 Propose blue)``."""
-    roles = Counter(role_of(process) if process.role else "node" for process in cast.processes.values())
-    parts = [
-        tr("1 {role}", role=_role(role)) if count == 1 else tr("{count} {role}s", count=count, role=_role(role))
-        for role, count in roles.items()
-    ]
+    roles = Counter(role_of(process).lower() for process in cast.processes.values())
+    parts = [_several(count, role) for role, count in roles.items()]
     parts += [tr("{node} votes no", node=node) for node in cast.parameters.get("unwilling", ())]
     nodes, requests = tr(", ").join(parts), [f"{to} {message_text(request)}" for to, request in cast.requests]
     requests = [cast.parameters.get("work", "sum")] if cast.protocol == "transactions" else requests
@@ -46,8 +43,19 @@ def cast_in_words(cast: Cast) -> str:
     return tr("{nodes} (requests: {requests})", nodes=nodes, requests=tr(", ").join(requests))
 
 
-def _role(role: str) -> str:
-    return tr("node") if role == "node" else translated(role)
+def _several(count: int, role: str) -> str:
+    """Each role is spelled out, so that the catalogues of translations find it."""
+    return {
+        "proposer": counted(count, "proposer"),
+        "acceptor": counted(count, "acceptor"),
+        "learner": counted(count, "learner"),
+        "coordinator": counted(count, "coordinator"),
+        "participant": counted(count, "participant"),
+        "transaction": counted(count, "transaction"),
+        "store": counted(count, "store"),
+        **dict.fromkeys(("client", "caller"), counted(count, "client")),
+        **dict.fromkeys(("server", "peer", "zookeeper"), counted(count, "server")),
+    }.get(role, counted(count, "node"))
 
 
 def search_in_words(cast: Cast, verdict: Verdict) -> str:

@@ -35,7 +35,7 @@ def usual_bound(performance: Performance) -> list[dict[str, Any]]:
     """The kinds of faults that a search of this story may add. It begins with those that the story itself has."""
     cast = performance.scenario.cast
     had = Counter(step.choice.verb for step in performance.trace)
-    commits = "commit" in cast.protocol  # nothing goes wrong in these without a fault, and they are small
+    commits = "commit" in cast.protocol or cast.protocol == "transactions"  # they are about faults, and small
     kinds = [("crashes", tr("crashed nodes"), had["crash"] or commits)]
     if cast.links is Links.FIFO:
         kinds.append(("resets", tr("broken connections"), had["reset"]))
@@ -98,7 +98,7 @@ def search(
 def _unless_weak(finding: Finding, performance: Performance, *, edited: bool) -> Finding:
     """Take the green from a search that came to its end, but shows less than a reader would take it to."""
     doubts = [tr("To check your rule on casts in which it matters, untick 'from here on'.")] * edited
-    if finding.states < FEWEST_STATES:
+    if finding.states < FEWEST_STATES and not performance.violations:
         doubts.append(tr("So little can happen here that the search says nothing about the protocol."))
     if finding.ruling != Ruling.PROVED.value or not (doubts or performance.violations):
         return finding

@@ -53,8 +53,11 @@ PLANS = {
     "clocks": Plan(2_000, proof=(("", {}),)),
     "transactions": Plan(6_000, WORK, tuple((work, {"crashes": 1}) for work in WORK)),
     "two-phase-commit": Plan(
-        12_000, VOTES, (("", CRASH), ("unwilling=p2", CRASH), ("participants=1", {"crashes": 2, "timeouts": 2}))
+        12_000,
+        VOTES,
+        (("", CRASH), ("unwilling=p2", CRASH), ("participants=1", {"crashes": 2, "timeouts": 2, "duplicates": 1})),
     ),
+    "paxos-commit": Plan(24_000, VOTES),
     "three-phase-commit": Plan(12_000, VOTES, (("", SILENCE_MEANS_A_CRASH), ("unwilling=p2", SILENCE_MEANS_A_CRASH))),
     "voting": Plan(4_000, ("", "proposers=3"), (("", {"timeouts": 0}), ("acceptors=2", CRASH))),
     "paxos": Plan(
@@ -107,9 +110,11 @@ def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
             cast = replace(cast.claiming(*cast.invariants, fitting), eventually=(*cast.eventually, each_is_answered))
         return f"cast {text}", cast
 
-    plan = PLANS[name]
+    plan = PLANS.get(dict(variant).get("variant", name), PLANS[name])
     casts = [made(text) for text in plan.random]
-    figures = made(",".join(f"{word}={value}" for word, value in own if word not in ("ticking", "wishes", "requests", *VARIANT)))
+    figures = made(
+        ",".join(f"{word}={value}" for word, value in own if word not in ("ticking", "wishes", "requests", *VARIANT))
+    )
     casts += [figures] * all(figures[1].parameters != cast.parameters for _, cast in casts)
     share = plan.events // len(casts)
     return (
@@ -149,9 +154,11 @@ def _mistakes(name: str, variant: Words) -> list[tuple[str, Known, Exhaustive | 
         cast, search, searched = made(mutant.cast), mutant.search, None
         script = Scenario("", cast, TextScript(mutant.name, "", cast, beats=read_beats(mutant.script)).perform)
         known = scripts.setdefault((mutant.script, cast_words(mutant.cast)), Known(mutant.name, cast, script))
-        if search and not (search.quiescent or search.at_rest or search.reaches or search.eventually):
+        if search and not (search.at_rest or search.reaches or search.eventually):
             cast = made({**mutant.cast, **search.cast})
             cast = cast.claiming(search.claim) if isinstance(search.claim, Invariant) else cast
             searched = Exhaustive(f"search {mutant.name}", cast, {**search.bound, "states": 5_000}, search.after or ())
+            if search.quiescent:
+                searched = replace(searched, cast=replace(cast, eventually=(search.quiescent,)), at_the_end=True)
         found.append((mutant.rule, known, searched))
     return found

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from consensus_lab.check import Ruling, Verdict, explore
-from consensus_lab.check.claims import Always
+from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.fuzz import Campaign, Failure, investigate, menu_of
 from consensus_lab.check.fuzz.fault_profile import CALM
@@ -102,7 +102,7 @@ class Known(Trial):
             if isinstance(raised, RuleFailed) and not stage.violations:
                 return Outcome(RAISES, in_clauses(str(raised)), stage.steps)
         if not stage.violations:
-            return Outcome() if stage.announced else stage.missed  # such a story should end otherwise after a fix
+            return stage.missed if stage.missed.unmet else Outcome(steps=stage.steps)
         last, violation = stage.violations[0]
         trail = tuple(Pick(step.choice, step.now) for step in stage.steps[: last + 1])
         return Outcome(violation.invariant.name, failure=Failure(0, CALM, ClaimFailed(violation), trail))
@@ -135,7 +135,7 @@ class _LenientStage(Stage):
 
 @dataclass(eq=False)
 class Random(Trial):
-    """Seeded runs. They alone judge progress: at their end all faults are repaired, and the nodes must finish."""
+    """Seeded runs. They judge progress, too: at their end all faults are repaired, and the nodes must finish."""
 
     events: int
     faults: bool = True
@@ -161,6 +161,7 @@ class Exhaustive(Trial):
     bound: Mapping[str, Any]
     after: str | Sequence[WorldStep] = ()
     proves: bool = False
+    at_the_end: bool = False  # whether to judge the cast's `eventually` instead, wherever no node can go on
 
     def _try(self, cast: Cast, tell: Tell) -> Outcome:
         def going_on(done: Progress) -> None:
@@ -168,17 +169,19 @@ class Exhaustive(Trial):
             if self.name and done.steps > MOST_RULE_STEPS:
                 raise KeyboardInterrupt
 
-        if not cast.invariants:
+        claims = cast.eventually if self.at_the_end else cast.invariants
+        if not claims:
             return Outcome()
         try:
             steps = played(cast, self.after) if isinstance(self.after, str) else self.after
             searched = explore(cast, **{"states": MOST_STATES, "engine": "python", **self.bound}).after(steps)
         except (ScriptError, Impossible):
             return Outcome()
-        verdict = searched.judge(Always(cast.invariants), going_on)
+        verdict = searched.judge((Quiescent if self.at_the_end else Always)(claims), going_on)
         if verdict.ruling is not Ruling.FALSIFIED or verdict.story is None:
             return Outcome(verdict=verdict)
         trace = verdict.story.trace
-        for violation in (trace[-1].world if trace else World.of(cast)).violations():
+        end, raised = trace[-1].world if trace else World.of(cast), verdict.finding.endswith("the next step)")
+        for violation in () if raised else end.violations(claims):
             return Outcome(violation.invariant.name, violation.in_words, trace, verdict=verdict)
         return Outcome(RAISES, in_clauses(verdict.finding), trace, verdict=verdict)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import re
-import sys
 
 import pytest
 
@@ -117,10 +116,10 @@ def test_a_mistake_in_a_rule_is_reported_with_its_line(text: str, line: int, say
     assert says in problem.get("why", "") + problem.get("wrong", "")
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs sys.monitoring, which Python 3.12 brought")
+@pytest.mark.long
 def test_a_rule_that_never_ends_is_ended() -> None:
     told = opened(COMMITS, None, {"Participant.vote": "def vote(self, message, ctx):\n    while True:\n        pass"})
-    assert "does it ever end?" in told["stopped"]["why"]
+    assert "a loop that never ends?" in told["stopped"]["why"]
 
 
 def test_of_the_rules_on_the_page_the_first_is_one_that_the_decisive_step_runs() -> None:

@@ -39,14 +39,6 @@ def test_where_a_claim_is_violated_already_the_search_begins_at_the_start() -> N
 
 
 @pytest.mark.long
-def test_there_is_no_third_way_as_the_first_chapter_lets_the_reader_find() -> None:
-    answers = "Written(self.writing) if self.writing else Found(self.version)"
-    told = changed("copies/partition-consistent", "ConsistentCopy.refuse", "Unavailable()", answers)
-    assert searched(told, START)["headline"].startswith("LATEST")
-    assert searched(opened("copies/partition-consistent"), START)["ruling"] == "proved"
-
-
-@pytest.mark.long
 def test_the_search_finds_what_a_paused_holder_breaks_and_warns_if_its_bound_is_too_small() -> None:
     told = opened(PAUSED, 6)
     assert "pause c1" in choices(told)

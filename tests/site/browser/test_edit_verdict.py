@@ -1,0 +1,94 @@
+"""An edited rule is green only where a search has put it to the test, and is blamed only for its own mistakes."""
+
+import pytest
+
+from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.site.browser import trial_plans
+from consensus_lab.site.browser.live_story import as_written
+from consensus_lab.site.browser.schedules import cast_named
+from tests.site.browser.asking import END, changed, opened, searched, source
+from tests.site.browser.edit_proof import broken_promise, outcome_of, verdict_on
+from tests.site.browser.wrong_edits import Edit, mechanical, ours
+
+pytestmark = pytest.mark.long
+COMMITS, PING = "two-phase-commit/commits", "ping/answered"
+
+
+def edit(story, rule, old="", new=""):
+    assert old in source(story, rule)
+    return Edit(story, rule, new, source(story, rule).replace(old, new))
+
+
+def test_a_harmless_edit_is_green_and_the_verdict_says_what_was_searched():
+    found = verdict_on(edit("paxos/one-proposer", "Acceptor.accept", "accept.ballot >=", "not accept.ballot <"))
+    assert found.ruling == "proved"
+    assert "2 proposers" in found.details[0]
+    assert "1 crash" in found.details[0]
+
+
+def test_a_changed_line_that_never_runs_is_named():
+    text = source(PING, "Server.answer") + "\n    if request.seat == 'B7':\n        ctx.reply(Refused('B7'))"
+    found = verdict_on(Edit(PING, "Server.answer", "", text))
+    assert found.ruling == "not falsified"
+    assert f"line {len(text.splitlines())} of Server.answer" in found.details[0]
+
+
+@pytest.mark.parametrize(
+    ("bound", "rule", "reason"),
+    [({"timeouts": 0}, "Coordinator.give_up", "in no full search"), ({"steps": 3}, "Participant.vote", "So little")],
+)
+def test_a_search_without_the_rule_or_with_few_states_is_no_proof(monkeypatch, bound, rule, reason):
+    monkeypatch.setitem(trial_plans.PLANS, "two-phase-commit", trial_plans.Plan(100, proof=(("", bound),)))
+    monkeypatch.setattr(trial_plans, "_planned", trial_plans._planned.__wrapped__)
+    found = verdict_on(edit(COMMITS, rule))
+    assert found.ruling == "not falsified"
+    assert reason in found.details[0]
+
+
+def test_from_here_on_never_proves_an_edit():
+    found = searched(changed("paxos/one-proposer", "Acceptor.accept", "accept.ballot >= self.promised", "True", 9), END)
+    assert found["ruling"] == "not falsified"
+    assert "1 proposer," in " ".join(found["details"])
+
+
+def test_a_tiny_search_of_the_original_rules_is_no_proof():
+    assert "So little" in searched(opened(COMMITS, 12), END, crashes=0, timeouts=0)["details"][0]
+
+
+def test_an_old_mistake_is_not_blamed_on_the_edit_and_hides_no_new_one():
+    assert verdict_on(edit("transactions/lost-update", "Store.commit")).inherited
+    found = verdict_on(edit("transactions/lost-update", "Store.commit", "ctx.force", "str"))
+    assert (found.ruling, found.inherited) == ("falsified", False)
+
+
+def test_a_figure_that_is_wrong_on_purpose_can_be_fixed():
+    text = "def accept(self, accept, ctx):\n    super().accept(accept, ctx)"
+    assert verdict_on(Edit("paxos/without-p1a", "NoPromiseCheck.accept", "", text)).ruling == "proved"
+
+
+def test_a_dropped_send_is_refuted_by_a_run_without_progress_whose_cast_can_be_made_again():
+    found = verdict_on(edit("paxos/one-proposer", "Acceptor.promise", "ctx.reply", "str"))
+    assert found.ruling == "falsified"
+    assert "Progress" in found.headline
+    assert cast_named(as_written("paxos/one-proposer")[0], found.cast_name) == found.counterexample[0]
+
+
+def test_another_decision_in_a_story_is_shown_although_it_breaks_no_claim():
+    found = verdict_on(edit("transactions/crashes", "Client.go_on", "each == add", "each != add"))
+    assert found.ruling == "not falsified"
+    assert found.counterexample
+
+
+def test_the_oracle_tells_a_wrong_edit_from_none():
+    assert "AC" in broken_promise(edit(COMMITS, "Coordinator.conclude", "ctx.force", "ctx.append"))
+    assert not broken_promise(edit(PING, "Server.answer"))
+
+
+@pytest.mark.parametrize("protocol", protocols())
+def test_a_sample_of_wrong_edits_is_never_green(protocol):
+    """`python -m tests.site.browser.edit_proof` tries all of them."""
+    for wrong in list(ours(protocol))[:2]:
+        assert verdict_on(wrong).ruling != "proved", wrong
+    made = list(mechanical(protocol))
+    sample = made[len(made) // 4]
+    assert verdict_on(sample).ruling != "proved" or outcome_of(sample)[0] == "green", sample
