@@ -58,7 +58,7 @@ CATALOGUES = ("board", "checker", "reasons", "recipes", "rules", "runs", "site")
 
 def add_laboratory(site: Path, lessons: Iterable[Lesson] | None = None) -> str | None:
     """Fill the folder that the pages load Python from. Returns what it lacks, as a sentence, or None."""
-    pyodide = cached(_cache() / f"pyodide-{VERSION}-for-pages", _pyodide)
+    pyodide = cached(_cache() / f"pyodide-{VERSION}-served", _pyodide)
     if isinstance(pyodide, str):
         return f"figures replay, but cannot be taken over, and lessons are not graded: {pyodide}"
     libraries = cached(_cache() / f"libraries-{_checksum([repr((LIBRARIES, PLATFORM, UNUSED)).encode()])}", _libraries)
@@ -122,14 +122,14 @@ def _run(command: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
 
 
 def _pyodide(aside: Path) -> Path | str:
-    """Its files as they are served. Some servers send .mjs with a type that browsers refuse, so these become .js."""
+    """Its files as they are served. Some servers send .mjs with a type that browsers refuse, so that becomes .js."""
     package = npm_package("pyodide", VERSION)
     if isinstance(package, str):
         return package
     (folder := aside / "served").mkdir()
-    for name in ("pyodide.mjs", "pyodide.asm.mjs", "python_stdlib.zip", "README.md"):
+    for name in ("pyodide.mjs", "python_stdlib.zip", "README.md"):
         shutil.copy(package / name, folder / name.replace(".mjs", ".js"))
-    inside = {name: (package / name).read_bytes() for name in ("pyodide.asm.wasm", "pyodide-lock.json")}
+    inside = {name: (package / name).read_bytes() for name in ("pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")}
     (folder / "pyodide.tgz").write_bytes(archive(inside))
     return folder
 

@@ -14,6 +14,7 @@ PARTS = (
     "released",
     "simulator",
     "grading",
+    "browser",
     "checker",
     "cores",
     "rivals",

@@ -90,7 +90,8 @@
         return this.#send({ boot: { base: BASE, ...files, snapshot, language, lesson } }, { patience: BOOT, late });
       };
       const kept = this.#snapshot ?? await stored("readonly", (store) => store.get(key));
-      const made = await (kept?.version === version ? from(kept).catch(() => from(null)) : from(null));
+      const { made, compiled } = await (kept?.version === version ? from(kept).catch(() => from(null)) : from(null));
+      this.#files.compiled = compiled;
       this.#snapshot = made ? { ...made, version } : kept;
       if (made) await stored("readwrite", (store) => store.put(this.#snapshot, key));
     }

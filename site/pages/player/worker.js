@@ -75,11 +75,16 @@ function install(module, files) {
   return `${module._malloc(4096)} ${module.wasmTable.length}`;
 }
 
-async function load({ base, library, archives, snapshot }, willKeep) {
-  const [{ loadPyodide }, { default: create }, memory, interpreter, ...packed] = await Promise.all([
-    import(`${base}pyodide.js`), import(`${base}pyodide.asm.js`), snapshot?.memory.arrayBuffer(), ...archives.map(untar)]);
+async function load({ base, library, archives, snapshot, compiled }, willKeep) {
+  const [{ loadPyodide }, memory, interpreter, ...packed] = await Promise.all([
+    import(`${base}pyodide.js`), snapshot?.memory.arrayBuffer(), ...archives.map(untar)]);
   const own = new Map([...interpreter.splice(0), ["python_stdlib.zip", library]]), files = packed.flat();
-  self.fetch = async (url) => new Response(own.get(String(url).split("/").pop()), { headers: { "Content-Type": "application/wasm" } });
+  const { default: create } = await import(URL.createObjectURL(new Blob([own.get("pyodide.asm.mjs")], { type: "text/javascript" })));
+  // Pyodide would fetch and compile its parts. They are here already, and an earlier worker may have left its machine code.
+  const module = compiled ?? await WebAssembly.compile(own.get("pyodide.asm.wasm"));
+  own.delete("pyodide.asm.wasm");
+  self.fetch = async (url) => new Response(own.get(String(url).split("/").pop()));
+  WebAssembly.instantiateStreaming = async (_, imports) => ({ module, instance: await WebAssembly.instantiate(module, imports) });
   let layout;
   async function createPyodideModule(settings) {
     settings.onRuntimeInitialized = function () { layout = install(this, files); };
@@ -94,7 +99,7 @@ async function load({ base, library, archives, snapshot }, willKeep) {
   });
   own.clear();
   memory?.transfer?.(0); // frees it: Pyodide holds on to its options
-  return { python, layout };
+  return { python, layout, module };
 }
 
 // A reader's code can call JavaScript, and may have come in a link. Take away the ways to stored work, to the snapshot,
@@ -117,7 +122,7 @@ function limitMemory() {
 async function boot(how) {
   new WebAssembly.Module(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)); // throws where a policy forbids it: Pyodide would wait
   const { language, lesson } = how, prepared = how.snapshot?.prepared ?? [], isNew = !prepared.includes(lesson);
-  const { python, layout } = await load(how, isNew);
+  const { python, layout, module } = await load(how, isNew);
   const entry = python.pyimport("consensus_lab.site.browser.worker");
   if (isNew) entry.prepare(language, lesson);
   const memory = isNew && python.makeMemorySnapshot();
@@ -127,7 +132,7 @@ async function boot(how) {
   python.setInterruptBuffer(signals);
   seal();
   if (lesson) { limitMemory(); clean = runtime.HEAP8.slice(); }
-  postMessage({ answer: snapshot });
+  postMessage({ answer: { made: snapshot, compiled: module } });
 }
 
 // -- questions ---------------------------------------------------------------------------------------------------------

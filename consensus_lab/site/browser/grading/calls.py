@@ -23,6 +23,7 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
 
+HOME = Path("/home/pyodide")
 LATE_IMPORTS = (
     *(f"{__package__}.verdicts", f"{__package__}.folders", "consensus_lab.site.browser.lesson_boards"),
     *("pdb", "_ast_unparse", "_pytest._argcomplete", "encodings.unicode_escape"),
@@ -63,7 +64,7 @@ def answer(lesson: str, question: str) -> str:
 
 def _workbook(lesson: Lesson, files: dict[str, str]) -> Workbook:
     """Start the lesson in a new folder, go there, and write the student's files into it."""
-    folder = Path.home() / lesson.name
+    folder = HOME / lesson.name
     os.chdir(folder.parent)
     shutil.rmtree(folder, ignore_errors=True)
     start(lesson, folder)

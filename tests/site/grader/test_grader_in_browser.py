@@ -1,0 +1,228 @@
+"""The grader in a real browser. All is in one file, so that one tab serves it. CONSENSUS_LAB_BROWSER names another."""
+
+import json
+import shutil
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson, lesson_in, lessons
+from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.site.laboratory import add_laboratory
+from tests.site.grader.both_places import compare, marks_in, on_command_line, solved
+from tests.site.grader.tab import Refused, tab_on
+
+pytestmark = pytest.mark.long
+
+PING = find_lesson("ping")
+SOLVED = PING.read("solution.py")
+RULE = "ctx.send(self.server, Request(seat))"
+LINE = SOLVED[: SOLVED.index(RULE)].count("\n") + 1
+FIRST = {"only": "SendingCaller", "briefly": True, "explain": False}
+LEFT_OUT = {"10": 1, "11": 1, "12": 1, "13": 1, "14": 1, "16": 7, "24": 10}
+WITH_A_PAGE = [lesson.name for lesson in lessons() if lesson.short != "own-zookeeper"]
+
+
+def sending(code: str) -> str:
+    return SOLVED.replace(RULE, code.replace("\n", "\n        "))
+
+
+# -- the same marks --------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(7200)
+@pytest.mark.parametrize("name", WITH_A_PAGE)
+def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, capsys):
+    counts, differences = compare(tab, find_lesson(name))
+    with capsys.disabled():
+        print(f"\n{name}: {dict(counts)}", *differences, sep="\n")
+    assert not differences
+    assert counts["fail"] > 0
+    assert counts["points left out"] == LEFT_OUT.get(name[:2], 0)
+
+
+@pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3)])
+def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number):
+    lesson = find_lesson(name)
+    counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(2))
+    assert not differences
+    assert counts["pass"] > 0 < counts["fail"]
+
+
+@pytest.fixture(scope="module")
+def warm(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patched:
+        patched.chdir(folder := tmp_path_factory.mktemp("student"))
+        with warm_start(PING.folder / "test_exercise.py", 1) as start:
+            patched.undo()
+            yield folder, start
+
+
+@pytest.fixture
+def installed(warm, monkeypatch):
+    """Grades a text as the command line does."""
+    monkeypatch.chdir(warm[0])
+    return lambda text, **options: on_command_line(PING, {"exercise.py": text}, start=warm[1], **options)
+
+
+def test_sets_have_another_order_so_the_comparison_would_notice_marks_that_depend_on_it(tab, installed):
+    text = sending("raise ValueError(''.join(set('abcdefghijklm')))")
+    here, there = (
+        str(sorted(each.items()))
+        for each in (installed(text, **FIRST), marks_in(tab.at(PING.name).grade(text, **FIRST)))
+    )
+    assert here != there
+    assert sorted(here) == sorted(there)
+
+
+AWKWARD = {
+    "loop": "while True: pass",
+    "memory": "held = []\nwhile True: held.append(bytes(10**8))",
+    "recursion": "self.send_request(seat, ctx)",
+    "exit": "import os; os._exit(1)",
+    "syntax": "if",
+    "sleep": "import time; time.sleep(100)",
+    "input": "input()",
+    "library": "super().send_request(seat, ctx)",
+}
+
+
+@pytest.mark.sample("loop", "memory", "recursion", "exit")
+@pytest.mark.parametrize("kind", AWKWARD)
+def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, installed, kind):
+    text = sending(AWKWARD[kind])
+    verdict = tab.at(PING.name).grade(text)
+    assert marks_in(verdict) == installed(text)
+    assert not verdict["exercises"]["SendingCaller"]["passed"]
+    assert verdict["exercises"]["BookingServer"]["passed"] == (kind != "syntax")
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(
+    ("code", "said"),
+    [
+        ("again = lambda _: sorted([1], key=again)\nagain(1)", "RecursionError"),
+        ("import itertools; sum(itertools.repeat(0))", "calls something that does not return"),
+        ("while True:\n try:\n  while True: seat.upper()\n except Exception: pass", "send_request (exercise.py, line"),
+    ],
+    ids=["full stack", "loop in C", "caught limit"],
+)
+def test_code_that_ends_the_worker_leaves_the_other_exercises_their_points(tab, code, said):
+    verdict = tab.at(PING.name).grade(sending(code))
+    assert said in verdict["failures"][0]["sentence"]
+    assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
+
+
+# -- what the page gets ----------------------------------------------------------------------------------------------
+
+
+def test_a_failure_has_its_line_and_prints_and_no_command(tab):
+    failure = tab.at(PING.name).grade(sending("print('<b>hello')\n1 / 0"), **FIRST)["failures"][0]
+    assert (failure["file"], failure["line"]) == ("exercise.py", LINE + 1)
+    assert "<b>hello" in failure["details"]
+    assert "consensus-lab" not in failure["details"]
+    missing = tab.grade(SOLVED.replace("SendingCaller", "Other"), **FIRST)["failures"][0]
+    assert missing["sentence"].endswith('The button "Reset" puts it back')
+
+
+def test_a_broken_promise_is_drawn_as_a_story_with_the_students_code(tab):
+    text = SOLVED.replace("ctx.reply(Done(request.seat))", "ctx.reply(Done('mine'))")
+    run = tab.at(PING.name).grade(text, only="BookingServer")["failures"][0]["run"]
+    drawn = tab.run("return grader.draw(run)", run=run)
+    assert not run["own"]
+    assert "Done(mine)" in json.dumps(drawn["data"])
+    assert drawn["deck"]["rounds"]
+
+
+def test_each_run_begins_with_a_clean_python(tab):
+    assert tab.at(PING.name).grade(f"{SOLVED}\nContext.send = lambda *_: None", **FIRST)["failures"]
+    assert not tab.grade(SOLVED, **FIRST)["failures"]
+
+
+def test_stop_ends_a_call_into_c_and_a_start_and_the_next_run_works(tab):
+    files = {"exercise.py": sending("import itertools; sum(itertools.repeat(0))")}
+    with pytest.raises(Refused, match="AbortError"):
+        tab.at(PING.name).run("return grader.grade(files, { tell: () => grader.stop() })", files=files)
+    with pytest.raises(Refused, match="AbortError"):
+        tab.run("const run = grader.grade(files); setTimeout(() => grader.stop()); return run", files=files)
+    assert not tab.grade(SOLVED, **FIRST)["failures"]
+
+
+def test_code_reaches_no_storage_and_that_of_a_link_leaves_nothing_behind(tab):
+    names = ("postMessage", "indexedDB", "caches", "localStorage", "navigator", "fetch", "Worker", "left")
+    text = (
+        f"import js\nhas = [name for name in {names} if hasattr(js, name)]\njs.left = 1\nraise OSError(has)\n{SOLVED}"
+    )
+    for foreign in (True, False):
+        said = tab.at(PING.name).grade(text, foreign=foreign, **FIRST)["failures"][0]["sentence"]
+        assert said.endswith("['postMessage']")
+
+
+def test_a_download_opens_again(tab):
+    script = """const made = [await grader.folder(files, { passed }), await grader.pack(files, { student: "李 Ada" })];
+        return Promise.all(made.map(({ name, blob }) => grader.open([new File([blob], name)])))"""
+    files = {"exercise.py": f"{SOLVED}# 座位\n"}
+    folder, pack = tab.at(PING.name).run(script, files=files, passed=["SendingCaller"])
+    assert folder["files"] == pack["files"] == files
+    assert folder["passed"] == ["SendingCaller"]
+
+
+def test_points_that_need_servers_count_in_the_maximum(tab):
+    lesson = find_lesson("ensemble")
+    verdict = tab.at(lesson.name).grade(lesson.read("solution.py"), only="MyEnsemble")
+    assert verdict["points"] == "0 of 7 points; 7 points need the installed program"
+    assert not verdict["exercises"]["MyEnsemble"]["passed"]
+
+
+@pytest.mark.soak
+def test_a_project_says_where_the_file_of_a_used_lesson_comes_from(tab):
+    store = find_lesson("store")
+    verdict = tab.at(store.name).grade(solved(store)[0]["exercise.py"], only=store.exercises[-1].name)
+    assert "Write it on the page of that lesson" in verdict["failures"][0]["sentence"]
+
+
+# -- the start -------------------------------------------------------------------------------------------------------
+
+STORED = """
+const done = (request) => new Promise((resolve) => { request.onsuccess = () => resolve(request.result); });
+await grader.start();
+const database = await done(indexedDB.open("consensus-lab-python"));
+const store = database.transaction("snapshots", "readwrite").objectStore("snapshots");
+const cursor = await done(store.openCursor()), { mark } = cursor.value;
+await done(cursor.update({ ...cursor.value, mark: true, ...(damage ? { memory: new Blob(["oops"]) } : {}) }));
+await new Promise((resolve) => { store.transaction.oncomplete = resolve; });
+return Boolean(mark);
+"""
+"""Marks the stored snapshot, and says whether it was marked already."""
+
+
+def test_a_later_visit_starts_from_the_stored_snapshot(tab):
+    tab.at(PING.name).run(STORED, damage=False)
+    assert tab.visit(PING.name).run(STORED, damage=False)
+
+
+@pytest.mark.soak
+def test_a_damaged_snapshot_is_replaced(tab):
+    tab.at(PING.name).run(STORED, damage=True)
+    assert not tab.visit(PING.name).run(STORED, damage=False)
+
+
+@pytest.mark.soak
+def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path):
+    own = lesson_in(shutil.copytree(PING.folder, tmp_path / "30_mine"))
+    with pytest.raises(Refused, match="built without the grader for this lesson"):
+        tab.visit(own.name).grade(SOLVED)
+    tab.at(PING.name).run(STORED, damage=False)
+    add_laboratory(tab.site, [*lessons(), own])
+    assert not tab.visit(PING.name).run(STORED, damage=False)
+    assert tab.visit(own.name).grade(SOLVED, **FIRST)["exercises"]["SendingCaller"]["passed"]
+
+
+def test_firefox_grades_in_chinese_and_leaves_the_page_a_megabyte_of_eleven(bare):
+    with tab_on(bare, "firefox") as firefox:
+        verdict = firefox.visit(PING.name, "zh").grade(sending("while True: pass"), briefly=True)
+        assert sum(size for _, size in firefox.sent) < 10_000_000
+    assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
+    assert "循环" in verdict["failures"][0]["sentence"]
+    assert verdict["failures"][0]["line"] == LINE
+    assert verdict["failures"][0]["run"]
