@@ -117,8 +117,6 @@ def command(
     click.secho(f"{original.name}: {translated(original.title)}\n", bold=True)
     if not quiet:
         print_run(performance, rounds)
-    if note := note_on_defaults(performance):
-        click.echo(note, err=True)
     write_outputs(performance, trace_file, json_file)
     refuse_bad_script(performance)
     print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))
@@ -164,7 +162,9 @@ def run_on_tcp(scenario: Scenario, resized: Scenario) -> None:
 
 
 def write_outputs(performance: Performance, trace_file: Path | None, json_file: Path | None) -> None:
-    """Write the trace as text, and as the JSON that the site's player reads."""
+    """Write the trace as text, and as the JSON that the site's player reads, and a note on default requests."""
+    if note := note_on_defaults(performance):
+        click.echo(note, err=True)
     if trace_file:
         write(trace_file, performance.text(trace_file.parent))
     if json_file:

@@ -173,3 +173,10 @@ def test_no_mix_of_experiments_and_crashes_makes_a_sound_protocol_look_wrong(nam
             run.on(chance.randrange(20))
             assert not run.world.violations(), seed
         assert run.is_saved(), seed
+
+
+@pytest.mark.long
+def test_a_proposer_that_a_learner_would_have_asked_joins_before_that():
+    run = Run("paxos/majority-lost")
+    assert "l1 would have asked" in run.offered("add").refusal
+    assert "p2" in run.do(run.offered("add")).world.machines

@@ -176,6 +176,12 @@ def test_end_goes_on_to_the_last_event_of_a_free_board():
     assert model.deck.rounds[model.at].opener == "idle"
 
 
+def test_a_line_without_nodes_bears_an_arrow_key_that_was_on_its_way():
+    line = MENUS["line"](BoardModel(open_session("two-phase-commit")))
+    line.move(1)
+    assert (line.entries, line.pointed) == ([], 0)
+
+
 def test_digits_choose_a_story_by_its_number():
     contents = Contents("paxos/duel")
     for digit, number in zip("127", (1, 12, 7), strict=True):

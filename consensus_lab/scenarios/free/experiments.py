@@ -98,7 +98,9 @@ def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) ->
         return Experiment(text, choices=(text,))
     cast, parameters = world.cast, dict[str, str]()
     if node == newcomer(cast):
-        parameters = dict([*_one_more(world, steps).parameters, NO_REQUESTS])
+        if (added := _one_more(world, steps)).refusal:
+            raise BadInput(added.refusal)
+        parameters = dict([*added.parameters, NO_REQUESTS])
         world = switched_on(recast(cast, parameters))
     elif node not in world.machines:
         raise BadInput(tr("The requests of this protocol carry no value."))
@@ -220,5 +222,10 @@ def _one_more(world: World, steps: Sequence[WorldStep]) -> Experiment:
     asked = [str(Submit(to, request)) for to, request in larger.requests if to in new][:1]
     if word == "proposers" and not world.requests:
         more, asked = more | dict([NO_REQUESTS]), [_proposal(new[0], world, steps)]
+    inquiries = [(at, step.choice.actor) for at, step in enumerate(steps) if step.rule == "inquire"]
+    for place, (at, learner) in enumerate(inquiries if word == "proposers" else ()):
+        if sum(other == learner for _, other in inquiries[:place]) == count:  # a learner asks the proposers in turn
+            add = add._replace(refusal=tr("{node} would have asked a further proposer by now.", node=learner), keep=at)
+            break
     note = "" if asked else tr("{node} is there, and waits for a request.", node=", ".join(new))
     return add._replace(parameters=tuple(more.items()), choices=tuple(asked), note=note)

@@ -78,7 +78,7 @@ class Menu:
         return self.entries[place].text
 
     def move(self, by: int) -> None:
-        self.pointed = (self.pointed + by) % len(self.entries)
+        self.pointed = (self.pointed + by) % max(len(self.entries), 1)
 
     def pick(self, place: int) -> Offer | None:
         """The viewer has picked this entry. Returns what to do, or None if the menu stays open."""

@@ -77,12 +77,9 @@ def cast(
     nodes = tuple(nodes)
     parameters = non_defaults(cast, locals())
     nodes = nodes or (() if caller else declared(recipe, "NODES", ()))
-    store = store or declared(recipe, "STORE", "")
-    store = store or ("fenced" if store_kind else "")
+    store = store or declared(recipe, "STORE", "") or ("fenced" if store_kind else "")
     _refuse_misfits(store, part, nodes, None if caller else recipe)
-    names = numbered("clients", "c", clients)
-    refuse_unless(0 <= late <= clients, f"late must be 0 to {clients}, not {late}")
-    early = names[: clients - late]
+    names, early = _clients(clients, late)
     opened, detail = early if connected else (), _detail(Detail(buckets, slow_sync, snap_count), bare=bare)
     client = ZooKeeperClient if caller is None else _called_by(caller, recipe, bare)
     server = (UnorderedZooKeeperServer if caller else ZooKeeperServer)(
@@ -98,6 +95,13 @@ def cast(
     claims = WITHOUT_CLOCKS if bare else INVARIANTS
     pings = stay_connected if recipe and not bare else None
     return Cast(NAME, processes, (), claims, Links.FIFO, parameters, eventually=EVENTUALLY, heartbeats=pings)
+
+
+def _clients(count: int, late: int) -> tuple[tuple[Address, ...], tuple[Address, ...]]:
+    """All clients, and those that are there from the start."""
+    names = numbered("clients", "c", count)
+    refuse_unless(0 <= late <= count, f"late must be 0 to {count}, not {late}")
+    return names, names[: count - late]
 
 
 def _called_by(caller: type[Caller], recipe: object, bare: bool) -> Callable[..., ZooKeeperClient]:
