@@ -14,7 +14,7 @@ from consensus_lab.cli.learn_session import LearnSession, converse, report_once
 from consensus_lab.cli.terminal_lines import paragraphs
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.lessons import course, find_lesson, names_of
-from consensus_lab.grading.packs import pack
+from consensus_lab.grading.packs import name_of_pack, pack
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, open_workbook, start, workbook_of, writing
 from consensus_lab.language.line_breaks import padded
@@ -322,10 +322,9 @@ def pack_answers(lesson: str, name: str) -> None:
     """
     book = open_workbook(lesson)
     require_started(book)
-    letters = "".join(letter if letter.isalnum() else "-" for letter in name).strip("-")
-    if not letters:
+    if not (named := name_of_pack(book, name)):
         raise BadInput("say your name: consensus-lab learn pack LESSON NAME")
-    file = Path(f"{letters}-{book.lesson.name}.zip")
+    file = Path(named)
     with writing(file):
         write_whole(file, pack(book, name))
     facts = {"passed": len(book.passed), "exercises": len(book.lesson.exercises)}

@@ -52,7 +52,7 @@ def on_command_line(lesson: Lesson, files: dict[str, str], **options) -> dict[st
 
 
 def marks_in(verdict) -> dict[str, tuple]:
-    return {test["id"]: (test["status"], test["earned"], test["sentence"]) for test in verdict["tests"]}
+    return {test["id"]: (test["status"], float(test["earned"]), test["sentence"]) for test in verdict["tests"]}
 
 
 def compare(tab, lesson: Lesson, *, only: str = "", part: slice = slice(None)) -> tuple[Counter, list[str]]:
