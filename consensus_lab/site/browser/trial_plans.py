@@ -118,11 +118,17 @@ def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
     casts += [figures] * all(figures[1].parameters != cast.parameters for _, cast in casts)
     share = plan.events // len(casts)
     return (
-        [Random(*each, 100, faults=False) for each in casts],
+        [*(_one_request(*each) for each in casts if plan.proof), *(Random(*each, 100, faults=False) for each in casts)],
         [Random(*each, share // 4) for each in casts],
         [Exhaustive(*made(text), bound, proves=True) for text, bound in plan.proof],
         [Random(*each, share * 3 // 4, first_seed=1_000) for each in casts],
     )
+
+
+def _one_request(name: str, cast: Cast) -> Known:
+    """The plainest run, which may be in no story. Safety alone would let rules pass that refuse every request."""
+    cast = replace(cast, requests=cast.requests[:1])
+    return Known(f"{name} alone", cast, Scenario("", cast, lambda stage: stage.run(steps=100)))
 
 
 @cache

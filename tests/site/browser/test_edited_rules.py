@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.zookeeper.recipes.exactly_once import number
@@ -118,7 +119,10 @@ def test_a_mistake_in_a_rule_is_reported_with_its_line(text: str, line: int, say
 
 @pytest.mark.long
 def test_a_rule_that_never_ends_is_ended() -> None:
-    told = opened(COMMITS, None, {"Participant.vote": "def vote(self, message, ctx):\n    while True:\n        pass"})
+    with rule_limit():  # as in the page's worker
+        told = opened(
+            COMMITS, None, {"Participant.vote": "def vote(self, message, ctx):\n    while True:\n        pass"}
+        )
     assert "a loop that never ends?" in told["stopped"]["why"]
 
 
