@@ -98,7 +98,9 @@ class Watchdog:
 
     def _allow(self, seconds: int) -> None:
         if time_limit.web_worker is not None:
-            time_limit.web_worker.timer(signal.SIGXCPU.value, 0 if seconds < 0 else 1 + SPAN)
+            time_limit.web_worker.timer(signal.SIGXCPU.value, 0)
+            if seconds >= 0:
+                time_limit.web_worker.timer(signal.SIGXCPU.value, 1 + SPAN)
         elif resource is not None:
             _, hard = resource.getrlimit(resource.RLIMIT_CPU)
             soft = hard if seconds < 0 else seconds if hard < 0 else min(seconds, hard)

@@ -32,7 +32,7 @@ class NoClass(AssertionError):
     """A test asks for a class that the file does not have."""
 
     def __init__(self, path: Path, kind: str) -> None:
-        advice = tr('The button "Reset" puts it back') if in_browser() else tr(RESET)
+        advice = tr('"Reset" in the menu puts it back') if in_browser() else tr(RESET)
         super().__init__(tr(NO_CLASS, file=path.name, kind=kind, advice=advice))
         self.kind = kind
 

@@ -45,7 +45,10 @@ class WebWorker(Protocol):
         """Seconds of processor time. Pyodide's own `time.process_time` is the time of day."""
 
     def timer(self, number: int, pause: float) -> float:
-        """Send this signal every `pause` seconds, or never if that is 0. Returns the pause that it had before."""
+        """Send this signal every `pause` seconds, or never if that is 0. Returns the pause that it had before.
+
+        The next signal of a running timer is not put off, or many short limits in a row would never get one.
+        """
 
     def tell(self, progress: str) -> None:
         """Send JSON to the page at once."""

@@ -129,7 +129,9 @@ def _pyodide(aside: Path) -> Path | str:
     (folder := aside / "served").mkdir()
     for name in ("pyodide.mjs", "python_stdlib.zip", "README.md"):
         shutil.copy(package / name, folder / name.replace(".mjs", ".js"))
-    inside = {name: (package / name).read_bytes() for name in ("pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")}
+    inside = {
+        name: (package / name).read_bytes() for name in ("pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")
+    }
     (folder / "pyodide.tgz").write_bytes(archive(inside))
     return folder
 
@@ -140,7 +142,7 @@ def _libraries(aside: Path) -> Path | str:
     done = _run([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], aside)
     if done.returncode:
         return f"pip could not fetch pytest and hypothesis; build once with a network: {done.stderr.strip()[-300:]}"
-    files = {}
+    files: dict[str, bytes] = {}
     for wheel in aside.glob("*.whl"):
         with zipfile.ZipFile(wheel) as packed:
             files |= {name: packed.read(name) for name in packed.namelist() if not UNUSED.match(name)}

@@ -15,6 +15,7 @@
     #python;
     #turn = Promise.resolve();
     #stopper = new AbortController();
+    #isForeign = false;
     #isStoppable = false; // whether what runs now may run code of the student's
 
     constructor(lesson) { this.#python = new lab.Python(lesson); }
@@ -30,14 +31,15 @@
       this.start().catch(() => {}); // the next call reports a failure
     }
 
-    // `foreign` code is not the student's own. It could leave something behind in the worker, so that is ended.
+    // `foreign` code is not the student's own. It could find or leave something in a worker, so the two never share one.
     #inTurn(work, { foreign = false, signal = this.#stopper.signal } = {}) {
       const done = this.#turn.then(async () => {
         signal?.throwIfAborted();
-        if (foreign) this.#python.end();
+        if (Boolean(foreign) !== this.#isForeign) this.#python.end();
+        this.#isForeign = Boolean(foreign);
         this.#isStoppable = Boolean(signal);
         try { return await work((question, options) => this.#python.ask(question, { signal, ...options })); }
-        finally { this.#isStoppable = false; if (foreign) this.#python.end(); }
+        finally { this.#isStoppable = false; }
       });
       this.#turn = done.catch(() => {});
       return new Promise((resolve, reject) => {

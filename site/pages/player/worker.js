@@ -40,9 +40,9 @@ const signals = {
 const system = {
   clock: () => seconds,
   timer(signal, pause) {
-    const before = timers.get(signal)?.pause ?? 0;
-    timers.set(signal, { pause, due: seconds + pause });
-    return before;
+    const before = timers.get(signal) ?? { pause: 0 };
+    timers.set(signal, { pause, due: Math.min(seconds + pause, before.pause ? before.due : Infinity) });
+    return before.pause;
   },
   tell(progress) { postMessage({ progress: JSON.parse(progress) }); },
   abort(stack) { postMessage({ broken: "stuck", stack }); },

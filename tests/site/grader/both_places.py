@@ -1,5 +1,6 @@
 """Grades the same files in a browser and as the command line does, and lists what differs."""
 
+import re
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
@@ -43,16 +44,22 @@ def wrong(lesson: Lesson, only: str) -> Iterator[Case]:
         yield {"exercise.py": with_answers(lesson, given)}, {answer.exercise: answer.what for answer in given}
 
 
+def steady(message: str) -> str:
+    """Its first sentence. At which of its lines an endless loop is stopped is chance, also on the command line."""
+    sentence = message.partition("\n")[0]
+    return re.sub(r"line \d+", "line N", sentence) if "a loop that never ends?" in sentence else sentence
+
+
 def on_command_line(lesson: Lesson, files: dict[str, str], **options) -> dict[str, tuple]:
     """Grade in the present folder."""
     for name, text in files.items():
         Path(name).write_text(text, encoding="utf-8")
     results = grade(Workbook(lesson, Path("exercise.py")), **options).strict().results
-    return {r.id: (r.status, r.earned, r.message.partition("\n")[0].replace(f"{Path.cwd()}/", "")) for r in results}
+    return {r.id: (r.status, r.earned, steady(r.message.replace(f"{Path.cwd()}/", ""))) for r in results}
 
 
 def marks_in(verdict) -> dict[str, tuple]:
-    return {test["id"]: (test["status"], float(test["earned"]), test["sentence"]) for test in verdict["tests"]}
+    return {test["id"]: (test["status"], float(test["earned"]), steady(test["sentence"])) for test in verdict["tests"]}
 
 
 def compare(tab, lesson: Lesson, *, only: str = "", part: slice = slice(None)) -> tuple[Counter, list[str]]:

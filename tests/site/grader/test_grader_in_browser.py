@@ -113,6 +113,16 @@ def test_code_that_ends_the_worker_leaves_the_other_exercises_their_points(tab, 
     assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
 
 
+def test_many_short_limits_in_a_row_do_not_count_as_being_stuck(tab):
+    code = """import consensus_lab.scenarios.time_limit as limits
+while limits.processor_time() < 6:
+    with limits.time_limit(9):
+        for _ in range(99_999): pass
+"""
+    said = tab.at(PING.name).grade(sending(f"{code}1 / 0"), **FIRST)["failures"][0]["sentence"]
+    assert "does not return" not in said
+
+
 # -- what the page gets ----------------------------------------------------------------------------------------------
 
 
@@ -122,7 +132,7 @@ def test_a_failure_has_its_line_and_prints_and_no_command(tab):
     assert "<b>hello" in failure["details"]
     assert "consensus-lab" not in failure["details"]
     missing = tab.grade(SOLVED.replace("SendingCaller", "Other"), **FIRST)["failures"][0]
-    assert missing["sentence"].endswith('The button "Reset" puts it back')
+    assert missing["sentence"].endswith('"Reset" in the menu puts it back')
 
 
 def test_a_broken_promise_is_drawn_as_a_story_with_the_students_code(tab):
