@@ -160,7 +160,10 @@ def not_to_blame() -> str:
 
 
 def _decisions(outcome: Outcome) -> set[str]:
-    return {f"{node}: {message_text(value)}" for step in outcome.steps[-1:] for node, value in step.world.decisions}
+    """What the nodes have announced or told their clients at the end of the run."""
+    ends = [step.world for step in outcome.steps[-1:]]
+    said = [pair for end in ends for pair in (*end.decisions, *((each.sender, each.message) for each in end.answers))]
+    return {f"{node}: {message_text(value)}" for node, value in said}
 
 
 def _proves(trial: Trial) -> bool:

@@ -30,10 +30,20 @@
       this.searching = true;
       this.check.textContent = lab.tr("Stop");
       this.show({ headline: lab.tr("Searching …") });
-      try { this.show(await this.laboratory.search(bound, this.fromHere.checked, tell)); }
-      catch (error) { this.show({ ruling: "stopped", headline: error.message }); }
+      try {
+        const unread = { ruling: "not judged", headline: lab.tr("Nothing was checked: your rule has an error.") };
+        this.show(await this.putInForce() ? await this.laboratory.search(bound, this.fromHere.checked, tell) : unread);
+      } catch (error) { this.show({ ruling: "stopped", headline: error.message }); }
       this.searching = false;
       this.check.textContent = lab.tr("Check every schedule");
+    }
+
+    // The reader takes the verdict to be about the text in sight, also if it has not been replayed yet.
+    async putInForce() {
+      const { laboratory } = this, { editor } = laboratory.panel, { rule } = editor.text.dataset, text = editor.text.value;
+      if (!rule || text === (laboratory.edits[rule] ?? await laboratory.ask({ ask: "source", rule }))) return true;
+      await laboratory.edit({ ...laboratory.edits, [rule]: text });
+      return laboratory.edits[rule] === text;
     }
 
     show({ ruling = "", headline = "", details = [] } = {}) {

@@ -73,8 +73,15 @@ def test_a_dropped_send_is_refuted_by_a_run_without_progress_whose_cast_can_be_m
     assert cast_named(as_written("paxos/one-proposer")[0], found.cast_name) == found.counterexample[0]
 
 
-def test_another_decision_in_a_story_is_shown_although_it_breaks_no_claim():
-    found = verdict_on(edit("transactions/crashes", "Client.go_on", "each == add", "each != add"))
+@pytest.mark.parametrize(
+    "change",
+    [
+        ("transactions/crashes", "Client.go_on", "each == add", "each != add"),
+        ("paxos/one-proposer", "Proposer.be_told", "ctx.broadcast(self.waiting, decided)", "pass"),
+    ],
+)
+def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change):
+    found = verdict_on(edit(*change))
     assert found.ruling == "not falsified"
     assert found.counterexample
 

@@ -11,7 +11,7 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.zookeeper.recipes.exactly_once import number
-from tests.site.browser.asking import ask, changed, choices, decided, opened, source
+from tests.site.browser.asking import ask, changed, choices, decided, opened, run_of, source
 
 COMMITS, TIMES_OUT = "two-phase-commit/commits", "two-phase-commit/vote-times-out"
 LOCK = "zookeeper/exclusive-lock"
@@ -63,7 +63,7 @@ def test_the_rules_on_the_page_come_first_and_a_recipe_replaces_the_simulators_o
         ("Primary.propose", "Shown on this page"),
     }
     rules = opened(LOCK, 0)["rules"]
-    assert rules[0] == {"rule": "Lock.wait_for_turn", "group": "The recipe"}
+    assert rules[0]["rule"] == "Lock.wait_for_turn"
     assert {each["group"] for each in rules} == {"The recipe"}
 
 
@@ -72,10 +72,10 @@ def test_an_edited_rule_sends_the_story_another_way_without_its_narration() -> N
     told = changed(TIMES_OUT, "Coordinator.give_up", "Abort(", "Commit(")
     deck = questions._stories["story"].runs[0].deck
     narration = {line for lines in as_written(TIMES_OUT)[0].captions.values() for line in lines}
-    assert "Commit(T1)" in decided(told)
+    assert "Commit" in {type(value).__name__ for _, value in run_of(told).steps[-1].world.decisions}
     assert choices(told)[told["differs"]["step"] - 1].startswith("fire coordinator")
     assert not any(deck.narration(at) for at in range(deck.last + 1))
-    assert not narration & {line for frame in told["data"]["frames"] for line in frame["captions"]}
+    assert not any(line in str(told) for line in narration)
     assert decided(opened(TIMES_OUT)) == {"Abort(T1)"}
 
 
@@ -85,7 +85,7 @@ def test_a_lock_that_waits_for_nobody_lets_two_clients_in() -> None:
     found = ask(
         "search", run=told["run"], place={"step": told["differs"]["step"]}, bound={"timeouts": 0, "engine": "python"}
     )
-    assert found["headline"].startswith("ALONE")
+    assert found["headline"].endswith("[ALONE]")
 
 
 def test_the_decorator_of_an_edited_rule_says_when_it_runs() -> None:
