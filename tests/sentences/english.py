@@ -19,11 +19,12 @@ from consensus_lab.cli.grade_report import VERDICTS
 from consensus_lab.grading.choices import stories_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pytest_plugin import sentence_of
-from consensus_lab.kernel import Cast
+from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.kernel.typed_text import key_of, prose
 from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
+from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
 from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files
 from consensus_lab.scenarios.chapters import CHAPTERS
 from consensus_lab.scenarios.free.boards import FREE_BOARDS
@@ -31,6 +32,7 @@ from consensus_lab.scenarios.polls import read_poll
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import PROSE, header_of, read_beats
 from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.site.browser.trial_plans import wrong_answers
 from consensus_lab.tui.board.keys import GROUPS as BOARD_GROUPS
 from consensus_lab.tui.board.keys import START_GROUPS
 from consensus_lab.tui.describe import role
@@ -55,6 +57,7 @@ REASONS = (
     "protocols/*/d[ue]*.py",  # durability and deliveries
     "protocols/*/primary_order.py",
     "protocols/commitment.py",
+    "mutants/*/claims.py",
     "zookeeper/simulation/claims.py",
     "scenarios/claims.py",
     "scenarios/cost_limits.py",
@@ -119,7 +122,11 @@ def of_rules() -> Iterator[Sentence]:
     of_logs = (*replicated_log.INVARIANTS, *(claim for claim in replicated_log.EVENTUALLY if claim is not ANSWERED))
     of_projects = (*atomic_commit.INVARIANTS, atomic_commit.invariants.usefulness, *of_logs)
     yield from (Sentence(claim.sentence, f"a project, {claim.name}") for claim in of_projects)
+    yield from (Sentence(claim.sentence, f"copies, {claim.name}") for claim in (fitting, each_is_answered))
     for name in protocols():
+        searches = [wrong.search for wrong in wrong_answers(name) if wrong.search]
+        further = [each for one in searches for each in (one.claim, one.quiescent) if isinstance(each, Invariant)]
+        yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in further)
         module = protocol(name)
         goals = {goal_text(goal): None for cast in _variants(name) for goal in cast.eventually}
         claims = {claim.name: claim for claim in (*module.INVARIANTS, *cast_of(name, search=True).invariants)}
