@@ -19,6 +19,7 @@ from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.schedules import Match
 from consensus_lab.grading.stories.questions import Question
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.scenario import Scenario
@@ -116,5 +117,9 @@ def _follow(match: Match, schedule: str) -> Json:
 
 
 def _offer(choice: Choice, world: World) -> Json:
-    about = str(choice).partition(" ")[2].replace("->", "→") if isinstance(choice, OfEnvelope) else choice.actor
-    return {"line": str(choice), "about": about or "", "words": in_words(choice, world), "fault": choice.fault}
+    about, words = choice.actor or "", in_words(choice, world)
+    if isinstance(choice, OfEnvelope):
+        envelope = choice.envelope(world)
+        about = f"{envelope.sender} → {envelope.to}"
+        words = message_text(envelope.message) + (f": {words}" if choice.fault else "")
+    return {"line": str(choice), "about": about, "words": words, "fault": choice.fault}

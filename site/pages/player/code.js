@@ -71,6 +71,8 @@
 
     focus() { this.view?.focus(); }
 
+    showCursor() { this.view?.dispatch({ scrollIntoView: true }); }
+
     // Marks the line of an error until the next change. Without a number, no line is marked.
     markLine(number) {
       if (!this.view) return;
@@ -104,7 +106,7 @@
         C.keymap.of([...keys, ...C.defaultKeymap, ...C.historyKeymap, ...C.searchKeymap]), C.EditorView.domEventObservers({ keydown }),
         C.lineNumbers(), C.highlightActiveLineGutter(), C.highlightSpecialChars(), C.history(), C.bracketMatching(), C.indentOnInput(),
         C.python(), C.indentUnit.of("    "), C.syntaxHighlighting(C.classHighlighter), C.EditorView.lineWrapping,
-        C.autocompletion({ override: [(context) => this.#complete(context)], icons: false }), this.#marks(), C.EditorState.phrases.of(phrases()),
+        C.autocompletion({ override: [(context) => this.#complete(context)], icons: false, maxRenderedOptions: 12 }), this.#marks(), C.EditorState.phrases.of(phrases()),
         C.EditorView.contentAttributes.of({ "aria-label": `${this.label}. ${lab.tr("Esc, then Tab leaves the editor")}`, tabindex: "0" }),
         C.EditorView.updateListener.of(({ docChanged, state }) => {
           if (!docChanged) return;

@@ -10,14 +10,15 @@
       addEventListener("python-progress", ({ detail: { loaded, total } }) => {
         if (this.started) return;
         if (loaded < total) this.say(lab.tr("Loading Python: {percent}%", { percent: Math.floor(100 * loaded / total) }), loaded / total);
-        else this.say(lab.tr("Starting Python …"));
+        else this.say(lab.tr("Starting Python …"), 1);
       });
       this.say(lab.tr("Starting Python …"));
       this.grader.start().then(() => { this.started = true; }, (error) => error.name === "AbortError" || bench.tell(error.message))
         .then(() => bench.running || this.say(null));
     }
 
-    say(words, value) { fill(this.bench.state, words && [make("progress", { value, "aria-label": words }), words]); }
+    // A bar without a value would move all the time, and take the processor from Python on a slow laptop.
+    say(words, value = 0) { fill(this.bench.state, words && [make("progress", { value, "aria-label": words }), words]); }
 
     async grade(files, only) {
       const tell = ({ done, total }) => this.say(lab.tr("Test {number} of {count}", { number: Math.min(done + 1, total), count: total }), done / total);

@@ -20,6 +20,7 @@
     put(heading, beside, ...parts) {
       fill(this.box, make("div.work-row", heading, make("span.work-old.work-aside", lab.tr("The code has changed since.")), beside), ...parts);
       Object.assign(this.box, { tabIndex: 0, scrollTop: 0 });
+      this.bench.editor.showCursor(); // the editor has become lower
     }
 
     none(error) {
@@ -60,16 +61,18 @@
       const heading = test.status === "unjudged" ? make("h2", lab.tr("Not graded")) : test.status === "error" ? make("h2.work-bad", `✗ ${lab.tr("The file does not run")}`)
         : test.written ? make("h2.work-bad", `✗ ${lab.tr("Not yet")} · ${this.points}`) : make("h2", lab.tr("Not written yet"));
       const others = test.written && test.status === "fail" && failures.length > 1, place = { number: at + 1, count: failures.length };
+      const sentence = test.written ? test.sentence : test.sentence.replace(/^[^.:：]+[:：] ?(?=\w+\.\w)/, ""); // the heading has its first words
+      const open = /\bprint\(/.test(Object.values(this.files).join()); // what a failing run printed is among its details
       const hasPassed = bench.work.record.earlier.some(({ exercise }) => exercise === test.exercise);
       this.put(heading, [line && button("work-line.work-quiet", lab.tr("Go to line {line}", { line }), () => { bench.openFile(test.file); bench.editor.goToLine(line); }),
         others && button("work-other.work-plain", `${lab.tr("Failure {number} of {count}", place)} ›`, () => this.failure(failures, (at + 1) % failures.length))],
-      make("p", test.sentence), prints(test), test.written && test.details && make("details", make("summary", lab.tr("Details")), listing(test.details)), this.installed,
+      make("p", sentence), prints(test), test.written && test.details && make("details", { open }, make("summary", lab.tr("Details")), listing(test.details)), this.installed,
       hasPassed && button("work-passed.work-plain", lab.tr("See the last version that passed"), () => lab.lesson.versions(bench, test.exercise)));
       bench.editor.markLine(bench.file === test.file && line);
       const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
       const run = test.run && test.written && !hasBoard ? bench.engine.grader.draw(test.run) : null;
       const note = test.run?.own ? lab.tr("Your code ran here. Step back to see how it came to this.")
-        : lab.tr("Your code fails in this story, too, which is easier to follow than the case in the verdict. Step back to see how.");
+        : lab.tr("Your code fails in this story, too. The verdict is about another case.");
       bench.showBoard(run, lab.tr("Failing run"), note);
     }
   }

@@ -1,0 +1,128 @@
+"""A lesson is done in the page, with the real grader, and its files go to the real commands and back."""
+
+import json
+import shutil
+import subprocess
+import sys
+
+import pytest
+from selenium.webdriver import ActionChains, Keys
+
+from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401 - a fixture
+from tests.site.workbench.student import PING, RIGHT, SHIPPED, answered
+
+pytestmark = pytest.mark.long
+
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+@pytest.fixture
+def violations(browser, axe):  # noqa: F811
+    def found() -> list[str]:
+        browser.execute_script(f"if (!window.axe) {{ {axe} }}")
+        browser.execute_async_script(SETTLE)
+        return browser.execute_async_script(RUN)
+
+    return found
+
+
+def command(folder, *words: str) -> str:
+    whole = [sys.executable, "-m", "consensus_lab", *words]
+    done = subprocess.run(whole, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_an_exercise_from_the_first_key_to_the_map(student, violations):
+    browser = student.browser
+    browser.get(f"{student.address}lesson-ping.html")
+    student.find("[data-lesson]").send_keys(Keys.ENTER)
+    student.find(".work-step[aria-current]")
+    assert violations() == []
+    student.type("ctx.")
+    assert "broadcast" in student.read(".cm-tooltip")
+    student.press("send(self.")
+    student.until(lambda: "server" in student.read(".cm-tooltip"))
+    student.press("server, Requets(seat))", Keys.ESCAPE, Keys.TAB, Keys.ENTER)
+    assert "Requets" in student.read(".work-verdict")
+    assert "Requets" in student.read(".code-wrong")
+    assert not student.all(".work-solve")
+
+    student.paste(answered(RIGHT))
+    ActionChains(browser).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
+    assert "Passed" in student.read(".work-verdict")
+    student.click(".work-verdict .work-solve")
+    assert "def send_request" in student.read(".work-solution")
+
+    student.paste(answered(f"print('seen', {MARKUP!r}); ctx.send(self.server, Request({MARKUP!r}))"))
+    assert student.find(".work-step").get_attribute("data-mark") == "changed"
+    assert "Not yet" in student.run()
+    assert f"seen {MARKUP}" in student.read(".work-verdict")
+    student.find("#panel-board svg.board")
+    assert not student.all(".work img")
+    student.menu("palette")
+    assert violations() == []
+
+    student.click(".work-passed")
+    student.click(".work-restore")
+    assert student.text == answered(RIGHT)
+    assert "Passed" in student.run()
+    points = student.read(".work-points")
+    browser.get(f"{student.address}index.html")
+    assert student.find(".course-path .course-points").get_attribute("textContent") == points
+    assert not points.startswith("0")
+
+
+def test_what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_path):
+    solved = f'"""Lesson {PING.name}: café"""\n' + PING.read("solution.py")
+    student.visit()
+    student.paste(solved)
+    assert "finished" in student.run("all")
+    points = student.read(".work-points")
+    student.click(".work-download")
+    zipped = student.downloaded(tmp_path / "folder", lambda: student.click(".work-folder"))
+    student.click(".work-download")
+    student.find("dialog input").send_keys("student 7")
+    pack = student.downloaded(tmp_path / "packs", lambda: student.click(".work-pack"))
+    shutil.unpack_archive(zipped, tmp_path)
+    assert "def send_request" in command(tmp_path, "learn", "solution", PING.name, "1")  # only after passing
+    assert points in command(tmp_path, "grade", PING.name)
+    assert "student 7" in command(tmp_path, "sweep", "submissions", "packs")
+
+    (tmp_path / "notepad.py").write_text(solved, "utf-16", newline="\r\n")
+    for path in (zipped, pack, tmp_path / PING.name, tmp_path / "notepad.py"):
+        student.paste("# before")
+        student.click(".work-open")
+        assert (student.upload(path), student.text) == ("", solved)
+    student.menu("versions")
+    assert student.read("dialog pre") == "# before"
+
+
+def test_a_newer_lesson_adds_its_exercises_to_the_stored_file(student):
+    old = answered(RIGHT).partition("class BookingServer")[0]
+    record = {"version": 1, "edition": "old", "known": ["SendingCaller", "WaitingCaller"], "points": 0, "earlier": []}
+    record |= {"files": {"exercise.py": old}, "marks": {}, "hints": {}, "writes": {"tab": 1}}
+    student.browser.get(f"{student.address}lesson-ping.html")
+    store = "localStorage['consensus-lab:/course/:lesson:00_ping'] = arguments[0]"
+    student.browser.execute_script(store, json.dumps(record))
+    student.click("[data-lesson]")
+    assert "BookingServer" in student.read(".work-news")
+    assert student.text == answered(RIGHT)
+    student.menu("reset")
+    student.until(lambda: student.text == SHIPPED)
+
+
+def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
+    student.visit("lesson-two-phase-commit")
+    student.click(".work-step:nth-child(6)")
+    student.choose(".work-choice:nth-child(2)")
+    assert "✗ No." in student.read(".work-said")
+    student.choose(".work-choice:nth-child(1)")
+    assert "✓ Right." in student.read(".work-said")
+    assert '"the coordinator stays down": "p1 undecided"' in student.text
+    student.click(".work-step:nth-child(7)")
+    student.choose(".work-move[title^='submit coordinator']")
+    assert "submit coordinator" in student.text
+    assert violations() == []
+    student.choose(".work-undo")
+    assert "submit coordinator" not in student.text

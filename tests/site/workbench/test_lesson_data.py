@@ -1,0 +1,80 @@
+"""What the build makes of each lesson for its page, and what a click on its boards does."""
+
+import re
+import shutil
+
+import pytest
+
+from consensus_lab.grading.choices import games_of
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.schedules import played
+from consensus_lab.grading.workbook import start
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.site.browser.lesson_boards import game, play, prediction
+from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.handouts import NEEDS_SERVERS, handout_pages, own_lessons, page, with_menu
+from consensus_lab.site.workbench.data import described, write_lessons
+from tests.site.workbench.test_doing_a_lesson import command
+
+pytestmark = pytest.mark.long
+
+GAMES = [(lesson, each) for lesson in lessons() for each in lesson.exercises if each.base == "Adversary"]
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(language):
+    for lesson in (each for each in lessons() if each.name not in NEEDS_SERVERS):
+        with speaking(language):
+            data = described(lesson)
+            assert f'data-lesson="{lesson.name}"' in page(lesson)
+        texts = [data["handout"]]
+        for exercise in data["exercises"]:
+            assert exercise["task"] and exercise["hints"], (lesson.name, exercise["name"])
+            texts += [exercise["task"], *(hint["html"] for hint in exercise["hints"])]
+        in_sight = re.sub(r"<details.*?</details>", "", "".join(texts), flags=re.DOTALL)
+        assert re.findall(r".*(?:consensus-lab|```|\.md\").*", in_sight) == [], lesson.name
+
+
+def test_the_project_with_real_servers_says_why_it_has_no_editor():
+    text = page(find_lesson("own-zookeeper"))
+    assert "Do it here" not in text and "neither start a process nor open a socket" in text
+
+
+def test_a_teachers_lesson_gets_the_same_page(tmp_path):
+    command(tmp_path, "new", "lesson", "ballots")
+    own = own_lessons([tmp_path / "01_ballots"])
+    assert 'data-lesson="01_ballots"' in handout_pages(own)["lesson-ballots.md"]
+    assert "lesson-ballots.md" in with_menu("  - LESSONS\n", own)
+    write_lessons(tmp_path, own, ["lesson-ballots"])
+    assert "vote_for" in (tmp_path / "work" / "01_ballots.solutions.js").read_text("utf-8")
+    assert "<strong>Promise.</strong> The first server" in described(own[0])["exercises"][0]["task"]
+    assert len(play(start(own[0], tmp_path / "student"), "ballots.py")["deck"]["rounds"]) > 1
+    for name, complaint in (("30_paxos", "already"), ("my lesson", "needs a name")):
+        with pytest.raises(BuildFailed, match=complaint):
+            own_lessons([shutil.copytree(own[0].folder, tmp_path / name)])
+
+
+@pytest.mark.sample(every=5)
+@pytest.mark.parametrize(("lesson", "exercise"), GAMES, ids=lambda each: each.name)
+def test_each_game_can_be_won_for_all_points_by_what_is_offered(lesson, exercise, tmp_path):
+    book, games = start(lesson, tmp_path), games_of(lesson, exercise)
+    for place, one in enumerate(games):
+        answer = game(book, exercise.name, place)
+        for line in one.shortest:
+            assert not answer["marks"][place] and line in [offer["line"] for offer in answer["offers"]]
+            answer = game(book, exercise.name, place, [*answer["lines"], line])
+        book.write(answer["text"])
+    assert game(book, exercise.name)["marks"] == [True, True]
+    assert [played(getattr(load_module(book.exercise), exercise.name)(), one).share for one in games] == [1, 1]
+    assert game(book, exercise.name, 0, ['no """ step\\'])["stuck"] == 'no """ step\\'
+
+
+def test_only_a_right_prediction_is_shown_the_end_and_own_code_is_not_rewritten(tmp_path):
+    book = start(find_lesson("two-phase-commit"), tmp_path)
+    asked = prediction(book, "Forecast", 1)
+    wrong, right = (prediction(book, "Forecast", 1, claim) for claim in ("p1 undecided", "p1 decided Abort(T1)"))
+    assert [each["marks"][1] for each in (asked, wrong, right)] == [None, False, True]
+    assert wrong["run"] == asked["run"] and right["round"] > asked["round"]
+    book.write(right["text"].replace("[story.name]", ".get(story.name)"))
+    assert prediction(book, "Forecast", 1, "p1 undecided") is None
