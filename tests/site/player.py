@@ -88,7 +88,7 @@ class Figure:
 
     def until(self, condition) -> None:
         redrawn = [StaleElementReferenceException, NoSuchElementException]
-        WebDriverWait(self.browser, STARTS, 0.05, ignored_exceptions=redrawn).until(lambda _: condition())
+        WebDriverWait(self.browser, STARTS, 0.2, ignored_exceptions=redrawn).until(lambda _: condition())
 
     def said(self, selector: str, words: str) -> None:
         self.until(lambda: words in self.find(selector).text)

@@ -37,6 +37,7 @@ def test_the_board_goes_on_as_the_reader_chooses_and_keeps_every_run(story):
     story.find(".tp-do-step").click()  # at the end of a branch: what happens by itself
     story.until(lambda: any(choice.startswith("fire") for choice in story.choices))
     assert story.texts(".lab-branch") == ["the story", "branch 1"]
+    assert story.find("h6").text.startswith("A branch of the story")
     story.find(".lab-branch").click()
     assert story.choices == whole
 

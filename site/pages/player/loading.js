@@ -46,10 +46,10 @@
 
   // Shows in `holder` how far Python has come, until the function that it returns is called.
   function showLoading(holder) {
-    const bar = Object.assign(lab.element("progress"), { ariaLabel: lab.tr("Starting Python …") }), amount = lab.element("span");
+    const bar = Object.assign(lab.element("progress"), { value: 0, ariaLabel: lab.tr("Starting Python …") }), amount = lab.element("span");
     const megabytes = (bytes) => (bytes / 1e6).toFixed(1);
     const show = ({ detail: { loaded, total } }) => {
-      if (loaded < total) bar.value = loaded / total; else bar.removeAttribute("value");
+      bar.value = (0.8 * loaded) / total; // the rest is for the start itself
       amount.textContent = loaded < total ? `${megabytes(loaded)} / ${megabytes(total)} MB` : "";
     };
     amount.setAttribute("aria-hidden", "true"); // a screen reader would say each change

@@ -90,9 +90,10 @@
       lab.listIn(this.branches, branches.map(({ name }) => name), (index) => lab.action("lab-branch", "", () => open(index)));
       [...this.branches.children].forEach((tab, index) => tab.setAttribute("aria-pressed", index === on));
       player.dataset.branches = branches.length;
+      const isTold = branch.isStory && !Object.keys(laboratory.edits).length; // a title often says how its story ends
+      this.heading.textContent = origin.fresh || origin.trial ? branch.title : isTold ? this.title : lab.tr("A branch of the story “{title}”", branch);
       if (branch === this.branch) return;
       this.branch = branch;
-      this.heading.textContent = origin.fresh || origin.trial ? branch.title : this.title;
       this.anew.show(origin);
     }
 
