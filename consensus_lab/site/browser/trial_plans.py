@@ -59,6 +59,7 @@ PLANS = {
     ),
     "paxos-commit": Plan(24_000, VOTES),
     "three-phase-commit": Plan(12_000, VOTES, (("", SILENCE_MEANS_A_CRASH), ("unwilling=p2", SILENCE_MEANS_A_CRASH))),
+    "termination": Plan(24_000, VOTES),  # it is about a backup that crashes, too, and leaves two participants behind
     "voting": Plan(4_000, ("", "proposers=3"), (("", {"timeouts": 0}), ("acceptors=2", CRASH))),
     "paxos": Plan(
         9_000,
