@@ -118,7 +118,7 @@ def test_messages_move_along_their_arrows_unless_the_reader_asks_for_less_motion
     moving = """player.goRound(1); player.goRound(2);
       const moved = player.board.field.getAnimations({ subtree: true }).map(({ effect }) => effect.target);
       const dots = moved.filter((each) => each.style.offsetPath);
-      return [moved.length, dots.length, player.querySelectorAll(".way").length]"""
+      return [moved.length, dots.length, player.querySelectorAll(".arrow .way").length]"""
     animations, messages, arrows = Player(page, "commits", "board").run(moving)
     assert arrows > 0
     assert animations == 0 if wish == "reduce" else messages == arrows

@@ -204,7 +204,7 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
     player.browser.execute_script(
         """const data = structuredClone(arguments[0].story.data);
            data.frames[2].violations.push("AC1 (all decisions are the same): refuted, p1 decided Commit(T1)");
-           arguments[0].tell(data, 0);""",
+           arguments[0].tell(data, 0, arguments[0].deck, 0);""",
         player.root,
     )
     player.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)

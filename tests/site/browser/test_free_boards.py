@@ -157,8 +157,9 @@ def test_a_link_names_no_file_and_no_huge_cast(link: dict[str, Any], sentence: s
 
 
 def test_a_choice_in_a_link_is_no_code(capsys: pytest.CaptureFixture[str]) -> None:
-    told = ask("open", story="paxos", taken=[["submit p1 Propose(print('ran'))", None]])
-    assert run_of(told).steps[0].choice.request.value == "print('ran')"
+    origin = {"changes": {"requests": "none"}}  # else a text that cannot be read stands for the cast's own request
+    told = ask("open", story="paxos", origin=origin, taken=[["submit p1 Propose(print('ran'))", None]])
+    assert told["stopped"]
     assert capsys.readouterr().out == ""
 
 
