@@ -60,9 +60,11 @@ def _several(count: int, role: str) -> str:
 
 def search_in_words(cast: Cast, verdict: Verdict) -> str:
     """One finished search: who took part, what could go wrong, and how large it was."""
+    faults, timers, *others = verdict.bounded_by.split("; ")
+    counts = tr(", ").join(map(translated, f"{faults}, {timers}".split(", ")))
     return tr(
         "Every schedule of {cast}: {count} states. Bound: {bound}.",
         cast=cast_in_words(cast),
         count=f"{verdict.progress.distinct:,}",
-        bound=tr("; ").join(map(translated, verdict.bounded_by.split("; "))),
+        bound=tr("; ").join([counts, *map(translated, others)]),
     )

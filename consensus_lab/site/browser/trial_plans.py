@@ -51,7 +51,7 @@ PLANS = {
     ),
     "copies": Plan(8_000, proof=(("", {"crashes": 1, "timeouts": 2}),)),
     "clocks": Plan(2_000, proof=(("", {}),)),
-    "transactions": Plan(6_000, WORK, tuple((work, {"crashes": 1}) for work in WORK)),
+    "transactions": Plan(6_000, WORK, tuple((work, {"crashes": 2, "timeouts": 1}) for work in WORK)),
     "two-phase-commit": Plan(
         12_000,
         VOTES,

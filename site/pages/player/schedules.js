@@ -33,7 +33,7 @@
       try {
         const unread = { ruling: "not judged", headline: lab.tr("Nothing was checked: your rule has an error.") };
         this.show(await this.putInForce() ? await this.laboratory.search(bound, this.fromHere.checked, tell) : unread);
-      } catch (error) { this.show({ ruling: "stopped", headline: error.message }); }
+      } catch (error) { this.show({ ruling: "stopped", headline: error.message || lab.tr("The search was stopped. It proves nothing.") }); }
       this.searching = false;
       this.check.textContent = lab.tr("Check every schedule");
     }
@@ -41,7 +41,8 @@
     // The reader takes the verdict to be about the text in sight, also if it has not been replayed yet.
     async putInForce() {
       const { laboratory } = this, { editor } = laboratory.panel, { rule } = editor.text.dataset, text = editor.text.value;
-      if (!rule || text === (laboratory.edits[rule] ?? await laboratory.ask({ ask: "source", rule }))) return true;
+      const original = () => laboratory.ask({ ask: "source", rule }).catch(() => null); // a replay under way cancels it
+      if (!rule || text === (laboratory.edits[rule] ?? await original())) return true;
       await laboratory.edit({ ...laboratory.edits, [rule]: text });
       return laboratory.edits[rule] === text;
     }

@@ -18,6 +18,7 @@ from consensus_lab.check.fuzz import Campaign, Failure, menu_of
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.trace import header_for, read
+from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
 from consensus_lab.scenarios.catalogue import LADDER, protocol
 from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
 from consensus_lab.scenarios.progress import open_goals
@@ -48,7 +49,10 @@ def defined_claims() -> Iterator[Invariant]:
 
 def test_every_claim_has_a_refuter() -> None:
     casts = [refuter.cast for refuter in REFUTERS]
-    assert set(defined_claims()) == {claim for cast in casts for claim in (*cast.invariants, *cast.eventually)}
+    of_edits = {fitting, each_is_answered}  # no command lists them; test_edit_verdict.py refutes them
+    assert set(defined_claims()) - of_edits == {
+        claim for cast in casts for claim in (*cast.invariants, *cast.eventually)
+    }
     usual = {name: protocol(name).cast() for name in LADDER}
     listed = {f"{name}-{claim.name}" for name, cast in usual.items() for claim in (*cast.invariants, *cast.eventually)}
     assert listed <= BY_NAME.keys()

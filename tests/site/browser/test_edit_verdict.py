@@ -86,6 +86,18 @@ def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change
     assert found.counterexample
 
 
+@pytest.mark.parametrize(
+    ("change", "says"),
+    [
+        (("copies/both-agree", "ConsistentCopy.answer", "ctx.decide", "str"), "REPLIED"),
+        (("copies/both-agree", "ConsistentCopy.finish_write", "Written", "Found"), "FITTING"),
+        (("transactions/crashes", "Client.give_up", "if self.is_running", "if True or self.is_running"), "IndexError"),
+    ],
+)
+def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, says):
+    assert says in verdict_on(edit(*change)).headline
+
+
 def test_the_oracle_tells_a_wrong_edit_from_none():
     assert "AC" in broken_promise(edit(COMMITS, "Coordinator.conclude", "ctx.force", "ctx.append"))
     assert not broken_promise(edit(PING, "Server.answer"))
