@@ -48,13 +48,7 @@ def build(
         copy, new = Path(aside, "site"), Path(aside, "built")
         shutil.copytree(sources, copy)
         fill_in_address(copy, addresses.repository)
-        for file, text in handout_pages(own).items():
-            (copy / "pages" / file).write_text(text, encoding="utf-8")
-        blank_other_pages(copy / "pages", only)
-        expand_pages(copy / "pages")
-        write_lessons(copy / "pages", own, only)
-        (copy / "pages" / FOLDER).mkdir(exist_ok=True)
-        (copy / "pages" / STYLE).write_text(style_sheet(), encoding="utf-8")
+        _write_english(copy / "pages", only, own)
         config = copy / "mkdocs.yml"
         settings = addresses.configure(config.read_text(encoding="utf-8"))
         config.write_text(with_menu(settings, own), encoding="utf-8")
@@ -75,6 +69,16 @@ def build(
         list_files(new)
         _replace(target, new)
     return [sentence for sentence in lacking if sentence]
+
+
+def _write_english(pages: Path, only: Collection[str], own: Sequence[Lesson]) -> None:
+    for file, text in handout_pages(own).items():
+        (pages / file).write_text(text, encoding="utf-8")
+    blank_other_pages(pages, only)
+    expand_pages(pages)
+    write_lessons(pages, own, only)
+    (pages / FOLDER).mkdir(exist_ok=True)
+    (pages / STYLE).write_text(style_sheet(), encoding="utf-8")
 
 
 def _replace(target: Path, new: Path) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import importlib.util
 import inspect
+import logging
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -112,13 +113,18 @@ def _recorded(name: str) -> tuple[str, dict[str, bytes]]:
 
 @contextmanager
 def _servers(folder: Path, size: int) -> Iterator[list[BackgroundServer]]:
-    """One server, or an ensemble."""
-    if size > 1:
-        with serving_together(folder, size, *SMALL) as servers:
-            yield servers
-    else:
-        with serving(folder, *SMALL) as server:
-            yield [server]
+    """One server, or an ensemble. Its warnings about the faults of the script would look like faults of the build."""
+    log, silence = logging.getLogger("consensus_lab.serve"), logging.NullHandler()
+    log.addHandler(silence)
+    try:
+        if size > 1:
+            with serving_together(folder, size, *SMALL) as servers:
+                yield servers
+        else:
+            with serving(folder, *SMALL) as server:
+                yield [server]
+    finally:
+        log.removeHandler(silence)
 
 
 def _script(name: str) -> ModuleType:

@@ -14,6 +14,8 @@ from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.sources import SOURCES
 from tests.patience import PATIENCE
 from tests.site.conftest import drain, look
+from tests.site.player import Player
+from tests.site.workbench.student import RIGHT, Student, answered
 
 pytestmark = pytest.mark.long
 SCRIPTS = ("player/words.js", "player/offline-copy.js", "player/offline.js")
@@ -156,3 +158,15 @@ def test_a_full_storage_is_reported_and_given_back(reader, tmp_path):
         reader.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", origin)
         assert "has no room" in said
         assert reader.browser.execute_script("return caches.keys()") == []
+
+
+def test_the_whole_course_works_without_its_server(reader, site):
+    with serving(site.parent) as server:
+        reader.open(server, "course/index.html")
+        assert "works offline" in reader.keep()
+    reader.open(server, "course/zh/paxos.html")
+    Player(reader.browser, "paxos-duel", "board")
+    student = Student(reader.browser, f"{server.address}course/")
+    student.visit()
+    student.paste(answered(RIGHT))
+    assert "Passed" in student.run()
