@@ -23,6 +23,9 @@ LABELLED = re.compile(r"( *)((?:[a-z ]+:)?)( *)(.*)")
 ENOUGH = 5
 """A sentence with values is recognised by its other letters. With fewer than this it could be any other sentence."""
 
+NODES, NO_COUNT = ("who", "node", "client"), r"(?!\d+ )"
+"""These placeholders never stand for a number: "2 crashes" is not "{who} crashes"."""
+
 
 def speak(translations: Mapping[str, str], code: str = "en") -> None:
     """Use these translations from now on, by their English sentence. Without any, everything is said in English."""
@@ -100,7 +103,7 @@ def _templates() -> tuple[tuple[re.Pattern[str], str], ...]:
         names, letters = parts[1::2], len(re.findall(r"\w", "".join(parts[::2])))
         if names and len(set(names)) == len(names) and letters >= ENOUGH:
             parts[::2] = map(re.escape, parts[::2])
-            parts[1::2] = (f"(?P<{name}>.*?)" for name in names)
+            parts[1::2] = (f"(?P<{name}>{NO_COUNT if name in NODES else ''}.*?)" for name in names)
             plain = re.sub(r"\{(\w+)[^}]*\}", r"{\1}", translation)
             found.append((letters, re.compile("".join(parts), re.DOTALL), plain))
     return tuple((pattern, translation) for _, pattern, translation in sorted(found, key=lambda each: -each[0]))

@@ -31,3 +31,8 @@ def test_a_claim_with_a_hyphen_in_its_name_is_translated():
         assert translated("NO-ERROR (no recipe fails)") == "NO-ERROR (RECIPES WORK)"
     finally:
         speak({})
+
+
+def test_a_count_is_not_taken_for_a_node(backwards):
+    speak({"{who} crashes": "down: {who}", "{count} crashes": "times: {count}"})
+    assert [translated("2 crashes"), translated("n2 crashes")] == ["times: 2", "down: n2"]
