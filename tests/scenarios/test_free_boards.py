@@ -51,6 +51,13 @@ class Run:
         return again.succeeded and [step.choice for step in again.trace] == [step.choice for step in self.steps]
 
 
+def test_a_typed_value_stays_valid_when_its_proposer_has_forgotten_it():
+    run = Run("paxos").type("pizza", "p1").on()
+    assert "pizza" in str(run.decided)
+    assert not run.type("crash p1").world.violations()
+    assert not run.type("recover p1").type("sushi", "p1").on().world.violations()
+
+
 def test_every_protocol_has_a_free_board():
     assert set(protocols()) <= set(FREE_BOARDS)
 

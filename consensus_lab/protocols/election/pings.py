@@ -98,7 +98,8 @@ class PingingPeer(Peer):
 def with_pings(peer: Process, ctx: Context) -> None:
     """Let a server ping from now on. It keeps the rules of its own class, also wrong ones."""
     if isinstance(peer, Peer):
-        peer.__class__ = _pinging(type(peer))
+        kind: Any = type(peer)
+        peer.__class__ = _pinging(kind)
     if isinstance(peer, PingingPeer):
         peer.watch(ctx)
 

@@ -34,7 +34,7 @@ class Server(Leader):
     """
 
     role: ClassVar[str] = "server"
-    key_fields = ("state", "promised", "decisions")
+    key_fields: ClassVar[tuple[str, ...]] = ("state", "promised", "decisions")
 
     first: Address  # who leads at first
     waiting: dict[Request, Address] = field(default_factory=dict)  # clients that wait for the answer to a request

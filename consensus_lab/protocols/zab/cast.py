@@ -76,8 +76,7 @@ def cast(
     """
     logs, epochs, accepted, weights, groups = map(tuple, (logs, epochs, accepted, weights, groups))
     observers = tuple(sorted(set(observers)))
-    parameters = non_defaults(cast, locals())
-    addresses = numbered("servers", "n", servers)
+    parameters, addresses = non_defaults(cast, locals()), numbered("servers", "n", servers)
     _check_wishes(application, writes)
     limits = (init_limit, sync_limit, window, from_disk, counter_limit)
     settings = _checked(Settings(tick_time / 1000, *limits, ticking=bool(ticking)))

@@ -174,7 +174,7 @@ class Proof:
             self.counts["owed progress at once"] += 1
             if stall := promises.stall(world, picker, goal):
                 yield f"progress: {stall}"
-        if promises.withstands(world.cast, fault):
+        if promises.withstands(world, fault):
             self.counts["owed progress after the repair"] += 1
             if stall := promises.stall(promises.repaired(world), picker, promises.open_goal):
                 yield f"progress after the repair: {stall}"

@@ -129,6 +129,7 @@ def is_safe(performance):
     return not performance.violations and cast.withstands is None
 
 
-def withstands(cast, fault):
-    """Whether the protocol promises progress after the repair of this fault."""
-    return cast.withstands is None or not fault or fault[0].verb in cast.withstands
+def withstands(world, fault):
+    """Whether the protocol promises progress after the repair of this fault, and of the story's own crashes."""
+    verbs = {choice.verb for choice in fault[:1]} | {"crash" for machine in world.machines.values() if not machine.up}
+    return world.cast.withstands is None or verbs <= set(world.cast.withstands)
