@@ -33,6 +33,7 @@ from consensus_lab.sim import (
     World,
 )
 from consensus_lab.sim.faults import every_crash
+from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.reading import USAGE, BadChoice, read_choice
 from tests.sim.worlds import Go, Gossip, Kept, Ping, Pong, Wake, after, casts, gossip, numbers, snapshot, texts, trail
 
@@ -130,7 +131,7 @@ def test_a_trail_is_made_of_values_so_taking_it_again_gives_equal_worlds(cast: C
 
 def test_every_verb_has_a_usage_line_and_every_kind_a_verb():
     kinds = (Deliver, Drop, Duplicate, Delay, Sync, Recover, Pause, Resume, Cut, Heal, Reset, Crash, Partition)
-    assert {kind.verb for kind in (*kinds, HealAll, Fire, Submit, Wipe)} == set(USAGE)
+    assert {kind.verb for kind in (*kinds, HealAll, Fire, Submit, Wipe, StartHeartbeats)} == set(USAGE)
 
 
 def test_faults_are_counted_and_mending_and_moves_are_not():
