@@ -33,7 +33,7 @@ def command(folder, *words: str) -> str:
     return done.stdout
 
 
-def test_an_exercise_from_the_first_key_to_the_map(student, violations):
+def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     browser = student.browser
     browser.get(f"{student.address}lesson-ping.html")
     student.find("[data-lesson]").send_keys(Keys.ENTER)
@@ -54,6 +54,15 @@ def test_an_exercise_from_the_first_key_to_the_map(student, violations):
     student.click(".work-verdict .work-solve")
     assert "def send_request" in student.read(".work-solution")
 
+
+def test_a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(student, violations):
+    browser = student.browser
+    student.visit()
+    student.paste(answered("while True: pass"))
+    student.click(".work-run")
+    assert student.run() == "Stopped"
+    student.paste(answered(RIGHT))
+    assert "Passed" in student.run()
     student.paste(answered(f"print('seen', {MARKUP!r}); ctx.send(self.server, Request({MARKUP!r}))"))
     assert student.find(".work-step").get_attribute("data-mark") == "changed"
     assert "Not yet" in student.run()

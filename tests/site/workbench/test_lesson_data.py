@@ -30,7 +30,7 @@ def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(languag
             assert f'data-lesson="{lesson.name}"' in page(lesson)
         texts = [data["handout"]]
         for exercise in data["exercises"]:
-            assert exercise["task"] and exercise["hints"], (lesson.name, exercise["name"])
+            assert all([exercise["task"], exercise["hints"]]), (lesson.name, exercise["name"])
             texts += [exercise["task"], *(hint["html"] for hint in exercise["hints"])]
         in_sight = re.sub(r"<details.*?</details>", "", "".join(texts), flags=re.DOTALL)
         assert re.findall(r".*(?:consensus-lab|```|\.md\").*", in_sight) == [], lesson.name
@@ -38,7 +38,8 @@ def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(languag
 
 def test_the_project_with_real_servers_says_why_it_has_no_editor():
     text = page(find_lesson("own-zookeeper"))
-    assert "Do it here" not in text and "neither start a process nor open a socket" in text
+    assert "Do it here" not in text
+    assert "neither start a process nor open a socket" in text
 
 
 def test_a_teachers_lesson_gets_the_same_page(tmp_path):
@@ -62,7 +63,8 @@ def test_each_game_can_be_won_for_all_points_by_what_is_offered(lesson, exercise
     for place, one in enumerate(games):
         answer = game(book, exercise.name, place)
         for line in one.shortest:
-            assert not answer["marks"][place] and line in [offer["line"] for offer in answer["offers"]]
+            assert not answer["marks"][place]
+            assert line in [offer["line"] for offer in answer["offers"]]
             answer = game(book, exercise.name, place, [*answer["lines"], line])
         book.write(answer["text"])
     assert game(book, exercise.name)["marks"] == [True, True]
@@ -75,6 +77,7 @@ def test_only_a_right_prediction_is_shown_the_end_and_own_code_is_not_rewritten(
     asked = prediction(book, "Forecast", 1)
     wrong, right = (prediction(book, "Forecast", 1, claim) for claim in ("p1 undecided", "p1 decided Abort(T1)"))
     assert [each["marks"][1] for each in (asked, wrong, right)] == [None, False, True]
-    assert wrong["run"] == asked["run"] and right["round"] > asked["round"]
+    assert wrong["run"] == asked["run"]
+    assert right["round"] > asked["round"]
     book.write(right["text"].replace("[story.name]", ".get(story.name)"))
     assert prediction(book, "Forecast", 1, "p1 undecided") is None

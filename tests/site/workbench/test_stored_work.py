@@ -1,4 +1,4 @@
-"""No work is lost: not by a reload, a second tab, a storage that fails, an import or a link. None of it needs Python."""
+"""No work is lost: not by a reload, a second tab, a storage that fails, an import or a link. None needs Python."""
 
 import json
 from contextlib import contextmanager

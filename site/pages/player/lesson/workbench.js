@@ -30,7 +30,9 @@
       document.addEventListener("keydown", (event) => {
         if (!document.body.classList.contains("working")) return;
         event.stopPropagation(); // for the theme, n opens the next page
-        if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.run();
+        if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+        event.preventDefault(); // else the key also presses the button that has the focus, which may be Stop by then
+        this.run();
       });
     }
 
