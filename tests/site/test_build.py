@@ -113,7 +113,7 @@ EXERCISES = {"en": "</a>, has these exercises:", "zh": "</a>有这些练习："}
 def test_every_page_says_what_it_is_for_and_leads_on(site, language):
     """Goals, time, a summary, a box to tick, the pages before and after it, and the exercises of a lesson."""
     pages = {page.stem: page.read_text("utf-8") for page in (site / language.replace("en", "")).glob("*.html")}
-    del pages["404"]
+    del pages["404"], pages["playground"]  # nobody works through these
     assert len(pages) > 30
     for name, text in pages.items():
         wanted = [*FRAME[language], f'data-page="{name}"']
@@ -181,7 +181,7 @@ def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
 def test_a_build_writes_nothing_among_its_sources(site):
     known = {".md", ".yml", ".js", ".css", ".svg", ".txt", ".mjs", ".py", ".pyc"}  # histories are text
     others = {path for path in SOURCES.rglob("*") if path.is_file() and path.suffix not in known}
-    assert {path.relative_to(SOURCES).parts[0] for path in others} == {"theme"}, "templates, which are no built pages"
+    assert {path.relative_to(SOURCES).parts[0] for path in others} == {"theme", "editor"}, "templates, and pins"
     assert "<!-- trace: two-phase-commit/commits" in (SOURCES / "pages" / "two-phase-commit.md").read_text("utf-8")
 
 
