@@ -165,6 +165,9 @@ def _sends(steps: Sequence[WorldStep]) -> Iterator[tuple[Address, Address, Any]]
 
 
 def _arrow(sender: Address, to: Address, message: Any, fate: Fate) -> Arrow:
-    """A message whose key fields would be cryptic has a method `on_arrow`, which words its label."""
-    text = message_text(message)
+    """A message whose key fields would be cryptic has a method `on_arrow`, which words its label.
+
+    If even its name would mislead, `name_on_arrow` returns a word that replaces both.
+    """
+    text = (hasattr(message, "name_on_arrow") and message.name_on_arrow()) or message_text(message)
     return Arrow(sender, to, message.on_arrow() if hasattr(message, "on_arrow") else text, text.partition(" ")[0], fate)

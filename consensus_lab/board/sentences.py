@@ -58,6 +58,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
             of_steps += facts_of(style.wording.of_step, arrival) or general
         facts += sorted(of_steps, key=lambda each: each.weight == RESULT)
         facts += facts_of(style.wording.of_results or _decisions, before, after)
+    facts += _of_duplicates(arrivals, steps, max(numbers, default=0))
     facts += _still_writing([step for _, step in shown], after, style)
     lost = [step.choice for _, step in shown if isinstance(step.choice, Drop)]
     losses = [*_of_losses(lost, arrivals, after)]
@@ -127,6 +128,16 @@ def _decisions(before: View, after: View) -> Iterator[Fact]:
             yield fact("{who} {who:decides|decide} {what}.", RESULT, who=node, what=message_text(value))
         else:
             yield fact("{who} {who:makes|make} {count} decisions.", who=node, count=counts[node])
+
+
+def _of_duplicates(arrivals: Sequence[Arrival], steps: Sequence[WorldStep], end: int) -> Iterator[Fact]:
+    """Equal facts are told once, so a duplicate that arrives together with its original would go unnoticed."""
+    came = [each[:3] for each in arrivals]
+    for step in (each for each in arrivals if each.sender != each.to and came.count(each[:3]) > 1):
+        duplicates = (each.choice for each in steps[:end] if isinstance(each.choice, Duplicate))
+        if any((each.sender, each.to, each.message) == step[:3] for each in duplicates):
+            kind = type(step.message).__name__
+            yield step.fact("A duplicate of the {kind} message from {senders} also reaches {who}.", kind=kind)
 
 
 def _of_silent_senders(arrivals: Sequence[Arrival], before: World) -> Iterator[Fact]:

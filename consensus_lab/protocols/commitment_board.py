@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, called, fact, new_decisions
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, called, fact, new_decisions, with_articles
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.commitment import Abort, Begin, Commit, Prepared
@@ -67,6 +67,8 @@ def _of_coordinator(view: View, me: Address, process: Any) -> Chip:
         return Chip("commit", "green") if isinstance(verdict, Commit) else Chip("abort", "red")
     if (state == "WAIT" and not getattr(process, "promises", None)) or (state == "INIT" and _votes(process)):
         return Chip(tr("{count} of {all} yes", count=len(_votes(process)), all=len(process.participants)))
+    if state == "WAIT" and not process.quorum.reached(process.promises):
+        return Chip(tr("candidate"), "amber")
     words = {"WAIT": tr("★ leads"), "PRECOMMIT": "precommit", "RECOVERING": tr("in doubt")}
     return Chip(words.get(state, tr("idle")), "ink" if state in words else "grey")
 
@@ -85,8 +87,9 @@ def _on_disk(view: View, processes: dict[Address, Any], rows: tuple[Address, ...
     node = called(down[0])
     verdict = next((record for record in view.journal(down[0]) if isinstance(record, Commit | Abort)), None)
     if verdict is None:
-        return Chip(tr("The disk of {node} holds no decision.", node=node))
-    return Chip(tr("The disk of {node} holds the decision: {verdict}.", node=node, verdict=word_for(verdict)))
+        return Chip(with_articles(tr("The disk of {node} holds no decision.", node=node)))
+    text = tr("The disk of {node} holds the decision: {verdict}.", node=node, verdict=word_for(verdict))
+    return Chip(with_articles(text))
 
 
 def word_for(verdict: Any) -> str:
@@ -123,6 +126,8 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
 
 def _of_timers(step: Arrival, m: Any) -> Iterator[Fact]:
     match step.message:
+        case m.VotesOverdue() if getattr(step.old, "promises", None) or _votes(step.old) == step.old.participants:
+            yield step.fact("{who} {who:has|have} waited too long for a majority.")  # of Paxos Commit's coordinators
         case m.VotesOverdue():
             yield step.fact("{who} {who:has|have} waited too long for a vote.")
         case m.AcksOverdue() if step.effects:

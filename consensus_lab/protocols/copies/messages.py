@@ -61,12 +61,18 @@ class Put:
 
     version: Version
 
+    def on_arrow(self) -> str:
+        return f"Put {self.version.value}"
+
 
 @message
 class Kept:
     """Copy to copy: your version, or a newer one, is on my disk."""
 
     version: Version
+
+    def on_arrow(self) -> str:
+        return f"Kept {self.version.value}"
 
 
 @message
@@ -79,6 +85,9 @@ class Have:
     """Copy to copy: this one."""
 
     version: Version
+
+    def on_arrow(self) -> str:
+        return f"Have {self.version.value}"
 
 
 # -- timers -----------------------------------------------------------------------------------------------------------

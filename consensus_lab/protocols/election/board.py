@@ -89,8 +89,8 @@ def _voting(peer: Any, own: Vote, offers: Collection[Vote]) -> Iterator[tuple[in
     if vote == NOBODY:
         return
     yield VOTE, Chip(vote.candidate, look="hollow" if is_looking else "solid", fleeting=True)
-    heard = peer.recvset if is_looking else peer.recvset | peer.out_of_election
-    yield COUNT, _count(peer.quorum, {voter for voter, note in heard.items() if note.vote.sid == vote.sid})
+    heard = [*peer.recvset.items(), *(() if is_looking else peer.out_of_election.items())]  # either may be the older
+    yield COUNT, _count(peer.quorum, {voter for voter, note in heard if note.vote.sid == vote.sid})
     others = (note.vote for note in peer.recvset.values() if note.vote.candidate not in peer.weightless)
     rival = vote if vote.sid != own.sid else max((other for other in others if other.sid != own.sid), default=None)
     # A server that has joined a leader has compared nothing, and under ZAB the disks soon differ from the old votes.

@@ -129,6 +129,10 @@ class Welcome:
 
     connection: int
 
+    def on_arrow(self) -> str:
+        """Its label on the board. The number of the connection would be taken for a server or a round."""
+        return "Welcome"
+
 
 @message
 class Closed:

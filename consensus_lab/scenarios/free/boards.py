@@ -39,6 +39,7 @@ FREE_BOARDS = {
     "zab": FreeBoard("ZAB", "zab"),
     "zookeeper": FreeBoard("ZooKeeper", "zookeeper"),
     "zookeeper:lock": _recipe("An exclusive lock", "locks:exclusive"),
+    "zookeeper:slow-lock": _recipe("A lock held for 20 s", "locks:held_for_long"),
     "zookeeper:herd": _recipe("A lock that wakes the herd", "locks:with_herd"),
     "zookeeper:shared-lock": _recipe("A shared lock", "locks:ReadLock"),
     "zookeeper:fencing": _recipe("A lock with a fencing token", "locks:write_alone", 2, store="fenced"),

@@ -253,8 +253,16 @@ async def exclusive(zk: ZooKeeper) -> None:
     await use(Lock(zk, "/lock"))
 
 
+async def held_for_long(zk: ZooKeeper) -> None:
+    """Each client holds the lock for longer than a session timeout, so a waiting client's session can expire."""
+    async with Lock(zk, "/lock"):
+        await enter("/lock")
+        await zk.sleep(20)
+        await leave("/lock")
+
+
 async def with_herd(zk: ZooKeeper) -> None:
-    """The same with a lock whose release wakes all waiting clients."""
+    """Like `exclusive`, with a lock whose release wakes all waiting clients."""
     await use(HerdLock(zk, "/lock"))
 
 

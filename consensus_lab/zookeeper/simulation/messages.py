@@ -57,6 +57,9 @@ class Connected(Compact):
     session: int
     connection: int = 0
 
+    def name_on_arrow(self) -> str:
+        return "" if self.session else '"expired"'
+
     def deed(self, to: str) -> str:
         if self.session:
             return tr("gives {to} session {session}", to=to, session=self.session)
@@ -274,6 +277,9 @@ class Slept(Described):
 
     def arrival(self, sender: str, to: str) -> str:
         return tr("{to} has slept enough", to=to)
+
+    def on_clock(self) -> str:
+        return "zk.sleep"
 
 
 @message

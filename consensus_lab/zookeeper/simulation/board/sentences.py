@@ -233,7 +233,7 @@ def _of_arrivals(event: Event) -> Iterator[str]:
     elif at(m.Tick, m.Pong, m.ServerTick, m.Slept, m.Expire):
         yield tr("time passes")
     yield from _of_endings(event)
-    if who := in_order({*at(m.Turn)} & {*sending(m.Delete)}):
+    if who := in_order({*at(m.Turn, m.Slept)} & {*sending(m.Delete)}):
         yield tr("{who} {who:has|have} done the work, and {who:sends|send} a Delete", who=who)
     elif who := at(m.Turn):
         yield tr("{who} {who:is|are} at work", who=who)

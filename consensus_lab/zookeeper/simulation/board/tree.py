@@ -83,12 +83,20 @@ def _item(node: Znode, server: ServerView, view: View) -> Item:
         chip = Chip(chip.text, "green", "solid")
     words = (moment.word[1] for moment in past(view, SERVER))
     shows_version = node.version or any(isinstance(word, SetData) and word.path == node.path for word in words)
+    is_orphan = _is_orphan(node, server, view)
     details = (
         quoted(node.data) if node.data else "",
         tr("version {version}", version=node.version) if shows_version else "",
         "" if node.is_open else tr("restricted"),
+        tr("{node}'s old session", node=owner) if is_orphan else "",
     )
-    return Item(chip, tr(", ").join(filter(None, details)), owner)
+    return Item(chip, tr(", ").join(filter(None, details)), None if is_orphan else owner)
+
+
+def _is_orphan(node: Znode, server: ServerView, view: View) -> bool:
+    """An ephemeral node belongs to a session, so a client that has restarted no longer owns it."""
+    client: Any = node.owner and view.processes.get(server.sessions[node.owner - 1][0])
+    return bool(client) and client.session != node.owner
 
 
 def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
@@ -110,12 +118,13 @@ def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
     ]
     if heard and isinstance(heard[-1], Event):
         return Chip(tr("woken"), "amber")
-    return _waiting(name, client, server) if client.recipe else _last_answer(heard)
+    return _waiting(name, client, server, view) if client.recipe else _last_answer(heard)
 
 
-def _waiting(name: Address, client: Any, server: ServerView) -> Chip:
+def _waiting(name: Address, client: Any, server: ServerView, view: View) -> Chip:
     watched = {path for path, by in (*server.data_watches, *server.child_watches) if by == name}
-    owners = {server.sessions[node.owner - 1][0] for node in server.nodes if node.owner and node.path in watched}
+    nodes = (node for node in server.nodes if node.owner and node.path in watched)
+    owners = {server.sessions[node.owner - 1][0] for node in nodes if not _is_orphan(node, server, view)}
     if len(owners) == 1 and name not in owners:
         return Chip(tr("waits for {node}", node=owners.pop()), "amber")
     return Chip(tr("waits"), "amber") if watched and not client.view.pending else Chip()
@@ -156,5 +165,7 @@ def _note(view: View, server: ServerView) -> Chip:
     for name, _, word in in_flight(view):  # this pause has come too late to keep the lock
         if isinstance(word, Delete) and not is_running(view, name) and parent_of(word.path) in holding(view, name):
             return Chip(tr("{node} has already sent the Delete of its node.", node=name), "grey")
+    if server.expired and getattr(view.processes[SERVER], "bare", False):
+        return Chip(tr("This run has no clocks or pings, so even a healthy session can expire."), "grey")
     events = sum(moment.outcome.events for moment in past(view, SERVER, 1))
     return Chip(tr("Events so far: {count}", count=events), "grey") if events else Chip()
