@@ -95,7 +95,7 @@ def _of_server(server: Any) -> Chip:
         return Chip(tr("★ lease") if has_lease else tr("★ leads"))
     if server.state is State.PREPARING:
         return Chip(tr("tries {ballot}", ballot=brief(server.ballot)), "amber")
-    return Chip(tr("follows"), "grey")
+    return Chip(tr("follower"), "grey")  # a role: there may be nobody to follow
 
 
 def _of_client(view: View, me: Address, client: Any) -> Chip:
