@@ -27,7 +27,7 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.script import Beat, ScriptError, TextScript, read_beats
-from consensus_lab.scenarios.script_runner import CannotStart, Stage
+from consensus_lab.scenarios.script_runner import CannotStart, Stage, Unmet
 from consensus_lab.sim import Choice, Crash, Drop, Impossible, Pick, RuleFailed, Sync, World, WorldStep, WorldTrace
 from consensus_lab.sim.claim_checker import ClaimChecker
 from consensus_lab.sim.conditions import CALM, STORMY, Conditions
@@ -68,11 +68,20 @@ def trace_of(cast: Cast, beats: str, *, seed: int = 1) -> WorldTrace:
     return _performed(cast, beats, seed).trace
 
 
+class _UntilViolated(Stage):
+    """Only the first violation is reported, and after it a wrong rule may send messages until the time is up."""
+
+    def _took(self, step: WorldStep) -> None:
+        super()._took(step)
+        if self.violations:
+            raise Unmet(self.violations[0][1].witness)
+
+
 def _performed(cast: Cast, beats: str, seed: int) -> Stage:
     """The stage at the end of a script. Raises Refuted."""
     __tracebackhide__ = True
     picker = Seeded(seed)
-    stage = begin(cast, picker)
+    stage = begin(cast, picker, _UntilViolated)
     printed = Printed(lambda: len(stage.steps) + 1)
     wrong: Exception | None = None
     try:
@@ -106,11 +115,11 @@ def lines_of(beats: str) -> tuple[Beat, ...]:
     return tuple(read_beats(textwrap.dedent(beats).strip()))
 
 
-def begin(cast: Cast, picker: Picker) -> Stage:
+def begin(cast: Cast, picker: Picker, kind: type[Stage] = Stage) -> Stage:
     """A stage for this cast. Raises Refuted if a student's rule fails before the first step."""
     __tracebackhide__ = True
     try:
-        return Stage(cast, picker, words_of(cast), most_in_flight=MOST_IN_FLIGHT)
+        return kind(cast, picker, words_of(cast), most_in_flight=MOST_IN_FLIGHT)
     except CannotStart as error:
         finding = Finding(translated(str(error)), tr("Before the first step."), cast, picker, (), refutes="expect")
         (raised(error.__cause__, finding) if isinstance(error.__cause__, RuleFailed) else finding).refute()
