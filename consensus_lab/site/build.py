@@ -16,6 +16,7 @@ from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, STYLE, style_sheet
 from consensus_lab.site.generators import blank_other_pages, mkdocs, zensical
 from consensus_lab.site.handouts import handout_pages, with_menu
+from consensus_lab.site.home import add_to_map
 from consensus_lab.site.laboratory import add_laboratory
 from consensus_lab.site.pages import expand_pages
 from consensus_lab.site.publishing.offline import list_files
@@ -74,6 +75,7 @@ def build(
 def _write_english(pages: Path, only: Collection[str], own: Sequence[Lesson]) -> None:
     for file, text in handout_pages(own).items():
         (pages / file).write_text(text, encoding="utf-8")
+    add_to_map(pages / "index.md", own)
     blank_other_pages(pages, only)
     expand_pages(pages)
     write_lessons(pages, own, only)

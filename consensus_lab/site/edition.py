@@ -19,6 +19,7 @@ from consensus_lab.site.figures import story
 from consensus_lab.site.front_matter import with_entry
 from consensus_lab.site.generators import blank_other_pages
 from consensus_lab.site.handouts import handout_pages, with_menu
+from consensus_lab.site.home import add_to_map
 from consensus_lab.site.pages import expand_pages, stories_in
 from consensus_lab.site.workbench.data import write_lessons
 
@@ -48,6 +49,7 @@ def add_edition(
             if not (pages / page.name).exists():
                 text = with_entry(_in_english(page.read_text(encoding="utf-8")), "source", f"site/pages/{page.name}")
                 (pages / page.name).write_text(text, encoding="utf-8")
+        add_to_map(pages / "index.md", own)
         blank_other_pages(pages, only)
         for folder in ("assets", "histories"):
             if (copy / "pages" / folder).is_dir():
@@ -108,6 +110,7 @@ def configured(config: dict[str, Any], code: str) -> dict[str, Any]:
     config["theme"] |= {"language": code, "favicon": f"../{config['theme']['favicon']}"}
     config["extra_css"] = [f"../{file}" for file in config["extra_css"]]
     config["extra_javascript"] = ["words.js", *(f"../{file}" for file in config["extra_javascript"])]
+    config["extra"]["scope"] = ".."  # so that all languages share the choice of light or dark
     config["extra"]["polyfills"] = [f"../{file}" for file in config["extra"]["polyfills"]]
     config["markdown_extensions"] = [TERMS if each == "abbr" else each for each in config["markdown_extensions"]]
     for language in config["extra"]["alternate"]:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from html import escape
 from itertools import product
+from pathlib import Path
 
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.cluster import SERVERS, after_clicks
 from consensus_lab.site.figures import FOLDER, rounds_script
@@ -35,3 +38,12 @@ def cluster_files() -> dict[str, str]:
         name = "-".join(("cluster", *clicks))
         files[f"{FOLDER}/{name}.js"] = rounds_script(name, after_clicks(clicks))
     return files
+
+
+def add_to_map(home: Path, own: Sequence[Lesson]) -> None:
+    """List a teacher's lessons after the last table of the course's map, so that their points are shown there."""
+    if own:
+        links = "".join(f'<li><a href="lesson-{each.short}.html">{escape(each.title)}</a></li>' for each in own)
+        part = f'### {tr("From your teacher")} {{#own-lessons}}\n\n<ul class="course-path">{links}</ul>\n\n'
+        before, end, after = home.read_text(encoding="utf-8").rpartition("|\n\n</div>\n\n")
+        home.write_text(before + end + part + after, encoding="utf-8")

@@ -165,7 +165,7 @@ def test_the_whole_course_works_without_its_server(reader, site):
         reader.open(server, "course/index.html")
         assert "works offline" in reader.keep()
     reader.open(server, "course/zh/paxos.html")
-    Player(reader.browser, "paxos-duel", "board")
+    Player(reader.browser, "duel", "board")
     student = Student(reader.browser, f"{server.address}course/")
     student.visit()
     student.paste(answered(RIGHT))

@@ -13,6 +13,7 @@ from consensus_lab.cli import main
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import language
 from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.home import add_to_map
 from consensus_lab.site.publishing import local, repository
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.settings import Addresses
@@ -63,6 +64,14 @@ def test_no_page_shows_the_placeholder_when_the_address_is_known(tmp_path):
         home = (tmp_path / "site" / folder / "index.md").read_text(encoding="utf-8")
         assert f'pipx install "consensus-lab @ git+{ADDRESS}"' in home
         assert "PyPI" in home
+
+
+@pytest.mark.parametrize("folder", ["pages", "zh"])
+def test_a_teachers_lesson_is_on_the_map_after_the_projects(tmp_path, folder):
+    shutil.copy(SOURCES / folder / "index.md", home := tmp_path / "index.md")
+    add_to_map(home, [SimpleNamespace(short="my-vote", title="<b>Votes")])
+    text = home.read_text(encoding="utf-8")
+    assert text.index("lesson-workers") < text.index('"lesson-my-vote.html">&lt;b&gt;') < text.index("(contrast.md)")
 
 
 @pytest.fixture
