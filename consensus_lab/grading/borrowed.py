@@ -17,6 +17,24 @@ from consensus_lab.scenarios.user_files import python_source
 
 def borrowed(book: Workbook) -> Iterator[str]:
     """The exercises whose class has no rule of its own, or one that calls the rule it should replace."""
+    for exercise, methods in _methods(book):
+        rules = [method for method in methods if method.name in exercise.rules]
+        calls = (call for rule in rules for call in ast.walk(rule))
+        if len(rules) < len(exercise.rules) or any(map(partial(calls_inherited, exercise), calls)):
+            yield exercise.name
+
+
+def missing_rules(book: Workbook) -> dict[str, str]:
+    """For each exercise whose class lacks a rule, the name of one. Mostly it is misspelt or wrongly indented."""
+    return {
+        exercise.name: rule
+        for exercise, methods in _methods(book)
+        for rule in exercise.rules
+        if all(method.name != rule for method in methods)
+    }
+
+
+def _methods(book: Workbook) -> Iterator[tuple[Exercise, list[Function]]]:
     if book.lesson.is_project:
         return  # its stages have no rule
     try:
@@ -26,10 +44,7 @@ def borrowed(book: Workbook) -> Iterator[str]:
     classes = {node.name: node for node in body if isinstance(node, ast.ClassDef)}
     for exercise in book.lesson.exercises:
         parts = classes[exercise.name].body if exercise.name in classes else []
-        rules = [part for part in parts if isinstance(part, Function) and part.name in exercise.rules]
-        calls = (call for rule in rules for call in ast.walk(rule))
-        if len(rules) < len(exercise.rules) or any(map(partial(calls_inherited, exercise), calls)):
-            yield exercise.name
+        yield exercise, [part for part in parts if isinstance(part, Function)]
 
 
 def calls_inherited(exercise: Exercise, node: ast.AST) -> bool:

@@ -46,7 +46,7 @@ def survived(counts: Counter[str]) -> str:
     met, harm = (_listed([words for kind, words in part.items() if counts[kind]]) for part in (trials, faults))
     sentences = [
         met and tr("Your rules have survived {trials}.", trials=met),
-        harm and tr("Among the faults were {faults}.", faults=harm),
+        harm and tr("The faults included {faults}.", faults=harm),
         tr(ON_REAL_SERVERS) if counts["ensembles"] else "",
         *_on_own_log(counts),
         tr(WORKERS_FOR_REAL, tasks=counted(counts["real tasks"], "task")) if counts["real tasks"] else "",

@@ -113,7 +113,7 @@ def foretold(prediction: Prediction, story: Story) -> World:
     end = story.play().world
     if not read_claim(answer).holds(end):
         wrong = "'{name}' does not end with '{answer}'. {advice}"
-        question.because(tr(wrong, name=story.name, answer=answer, advice=story.advice)).refute()
+        question.because(tr(wrong, name=story.name, answer=story.in_words(answer), advice=story.advice)).refute()
     return end
 
 

@@ -21,6 +21,7 @@ LENT = (
     "no points: the library's own rule was used here. The rule of this exercise is deleted, calls the library's rule, "
     "or has the library play the story or find the schedule"
 )
+NO_RULE = "{exercise} has no method {rule} of its own. Is it deleted, misspelt, or wrongly indented?"
 
 
 @dataclass(frozen=True)
@@ -73,6 +74,7 @@ class Report:
     suspicious: tuple[str, ...] = ()
     version: str = ""  # of the files of a project, when grading began
     warnings: tuple[str, ...] = ()  # why the same file may get other marks on another machine
+    missing_rules: dict[str, str] = field(default_factory=dict, compare=False)  # by the exercise
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -137,7 +139,7 @@ class Report:
     @property
     def lent(self) -> tuple[str, ...]:
         """The exercises in which the library's answer earns anything, or would in a lenient report."""
-        answered = {result.exercise for result in self.results if result.earned or result.message == tr(LENT)}
+        answered = {result.exercise for result in self.results if result.earned or result.message.endswith(tr(LENT))}
         return tuple(name for name in self.exercises if name in self.borrowed and name in answered)
 
     def strict(self) -> Report:
@@ -149,7 +151,9 @@ class Report:
             return replace(result, status="fail")
         borrowed = (*self.borrowed, *(self.borrowed_in_hidden if result.hidden else ()))
         lent = result.exercise in borrowed and result.earned
-        return replace(result, earned=0.0, status="fail", message=tr(LENT)) if lent else result
+        rule = self.missing_rules.get(result.exercise)
+        cause = [tr(NO_RULE, exercise=result.exercise, rule=rule)] if rule else []
+        return replace(result, earned=0.0, status="fail", message="\n".join([*cause, tr(LENT)])) if lent else result
 
     def rubric(self) -> dict[str, dict[str, float]]:
         """Points earned and possible, by rubric."""

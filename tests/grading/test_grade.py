@@ -103,7 +103,9 @@ def test_exercises_solved_by_the_library_earn_no_points(tiny: Lesson):
     assert (report.score, report.lent, report.status) == (6.0, ("Other",), "pass")
     assert (strict.score, strict.lent, strict.status) == (5.0, ("Other",), "fail")
     assert strict.results[:2] == report.results[:2], "what is the student's own is left alone"
-    assert strict.results[2].message.startswith("no points: the library's own rule was used here")
+    cause, consequence = strict.results[2].message.splitlines()
+    assert cause.startswith("Other has no method rule of its own.")
+    assert consequence.startswith("no points: the library's own rule was used here")
 
 
 @pytest.mark.parametrize("strict", [False, True])

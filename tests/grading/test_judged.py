@@ -30,5 +30,5 @@ def test_the_sentence_names_only_what_was_counted():
     assert survived(Counter(cases=1)) == "Your rules have survived 1 generated case."
     assert survived(Counter(cases=30, scripts=2, games=7, answers=4)) == (
         "Your rules have survived 30 generated cases, 2 scripted runs and an adversary in 7 runs. "
-        "Among the faults were 4 lost answers."
+        "The faults included 4 lost answers."
     )

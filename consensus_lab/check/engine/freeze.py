@@ -16,6 +16,7 @@ from typing import Any
 
 from consensus_lab.kernel import Decide, Effect, Node, Process, Send
 from consensus_lab.kernel.process import UNCHANGING, constants, is_hashed_by_value
+from consensus_lab.language.sentences import tr
 
 
 class Unfreezable(TypeError):
@@ -65,6 +66,10 @@ def freeze_message(message: Any) -> Hashable:
     try:
         return freeze(message)
     except Unfreezable as error:
+        kind: type = type(message)
+        if kind.__bases__ == (object,) and kind.__module__ != "builtins" and not is_dataclass(kind):
+            advice = tr("{kind} is not a message yet: write @message above its class", kind=kind.__name__)
+            raise Unfreezable(advice) from None
         raise Unfreezable(f"{type(message).__name__} carries {error}") from None
 
 

@@ -21,6 +21,7 @@ from consensus_lab.grading.findings import (
     rule_that_raised,
 )
 from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
@@ -136,7 +137,8 @@ class Trial:
         if not own:
             return tr("the code that called it could not go on with what it returned or left ({error}).", error=raised)
         place = tr("{file}, line {number}", file=Path(own.filename).name, number=own.lineno)
-        return tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+        said = tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+        return with_advice(said, error)
 
     def _look(self, headline: str) -> Iterator[str]:
         """The command that opens the story of this case, which is played as far as it goes."""

@@ -18,6 +18,7 @@ from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises.recipes.game import Game
 from consensus_lab.grading.promises.recipes.promise import Broken
 from consensus_lab.grading.promises.recipes.run import Run, Step
+from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.grading.recipe_checks import LIBRARY, not_written
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
@@ -155,7 +156,8 @@ def _what(error: BaseException, kind: type) -> str:
     if isinstance(error, ZookeeperError):
         refused = "it ended with {error} ({place}). The server may well answer so here, and the call must go on."
         return tr(refused, error=raised, place=place)
-    return tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+    said = tr("it raised {error} ({place}), so it does not finish its work.", error=raised, place=place)
+    return with_advice(said, error)
 
 
 class Replay:
