@@ -82,7 +82,7 @@ def figure(name: str, held: str = "") -> str:
             '<details class="story-text"><summary>' + tr("The story in words") + f"</summary><p>{summary}</p>",
             f"<ol>{''.join(f'<li>{escape(translated(sentence))}</li>' for sentence in narration)}</ol>",
             f'<p><a href="{file}.txt">{tr("Every step, as text")}</a></p></details></trace-player>',
-            f'<div class="story-command">{tr("Step it yourself:")} <code>consensus-lab play {name}</code></div>',
+            f'<div class="story-command">{tr("In a terminal:")} <code>consensus-lab play {name}</code></div>',
             "</figure>",
         )
     )
@@ -103,7 +103,7 @@ def playground(name: str) -> str:
 <noscript>{tr("With JavaScript you can crash these servers.")}</noscript></div>
 <trace-player data-story="{name}" data-file="{shared()}{own}.js" data-rounds="{own}.rounds.js">
 {_poster(name, own)}</trace-player>
-<div class="story-command">{tr("Step it yourself:")} <code>consensus-lab play {name}</code></div>
+<div class="story-command">{tr("In a terminal:")} <code>consensus-lab play {name}</code></div>
 </figure>"""
 
 

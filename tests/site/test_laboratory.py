@@ -42,6 +42,12 @@ def test_the_board_goes_on_as_the_reader_chooses_and_keeps_every_run(story):
     assert story.choices == whole
 
 
+def test_the_button_for_a_changed_rule_is_directly_below_its_code(story):
+    story.until(lambda: story.find(".cm-editor"))
+    code, button = story.find(".cm-editor").rect, story.find(".lab-play").rect
+    assert button["y"] - code["y"] - code["height"] < button["height"]
+
+
 def test_the_diagram_of_steps_takes_choices_from_the_keyboard(story):
     story.find(".tp-view").click()
     story.until(lambda: story.find(".tp-lanes [aria-label=p1]").send_keys(Keys.ENTER) or story.find(".lab-menu"))

@@ -44,8 +44,12 @@ def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     student.press("send(self.")
     student.until(lambda: "server" in student.read(".cm-tooltip"))
     student.press("server, Requets(seat))", Keys.ESCAPE, Keys.TAB, Keys.ENTER)
-    assert "Requets" in student.read(".work-verdict")
+    assert "Did you mean Request?" in student.read(".work-verdict")
     assert "Requets" in student.read(".code-wrong")
+    student.paste(answered(f"breakpoint(); {RIGHT}"))
+    assert "use print() instead" in student.run()
+    student.paste(answered(RIGHT).replace("send_request", "send_reqest"))
+    assert "has no method send_request" in student.run()
     assert not student.all(".work-solve")
 
     student.paste(answered(RIGHT))
@@ -68,6 +72,7 @@ def test_a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(
     assert "Not yet" in student.run()
     assert f"seen {MARKUP}" in student.read(".work-verdict")
     student.find("#panel-board svg.board")
+    assert student.read("#panel-board").startswith("Failed test: ")
     assert not student.all(".work img")
     student.menu("palette")
     assert violations() == []
@@ -87,12 +92,13 @@ def test_what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_pat
     student.visit()
     student.paste(solved)
     assert "finished" in student.run("all")
+    assert student.find(".work-onward").get_attribute("href").endswith("/transactions.html")
     points = student.read(".work-points")
     student.click(".work-download")
     zipped = student.downloaded(tmp_path / "folder", lambda: student.click(".work-folder"))
     student.click(".work-download")
     student.find("dialog input").send_keys("student 7")
-    pack = student.downloaded(tmp_path / "packs", lambda: student.click(".work-pack"))
+    pack = student.downloaded(tmp_path / "packs", lambda: student.press(Keys.ENTER))
     shutil.unpack_archive(zipped, tmp_path)
     assert "def send_request" in command(tmp_path, "learn", "solution", PING.name, "1")  # only after passing
     assert points in command(tmp_path, "grade", PING.name)
@@ -130,6 +136,7 @@ def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
     assert "✓ Right." in student.read(".work-said")
     assert '"the coordinator stays down": "p1 undecided"' in student.text
     student.click(".work-step:nth-child(7)")
+    assert "Click each step" in student.read("#panel-task .work-how")
     student.choose(".work-move[title^='submit coordinator']")
     assert "submit coordinator" in student.text
     assert violations() == []

@@ -36,6 +36,7 @@
       work.change((record) => { record.student = student; });
       save(await engine.grader.pack(bench.files, { student, passed }));
     }
+    name.addEventListener("keydown", ({ key, isComposing }) => { if (key === "Enter" && !isComposing) name.closest("dialog").querySelector(".work-pack").click(); });
     offer(lab.tr("Download"), (doing) => [
       make("h3", lab.tr("To hand in")), make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), doing(handIn)),
       make("h3", lab.tr("To keep, or to go on in a terminal")), make("p", lab.tr("The folder has your code, your progress, the handout and the tests. Open takes it back.")),

@@ -46,7 +46,7 @@
       next?.focus();
       next?.click();
     });
-    const how = lab.tr("Read this handout first. The next tab has your task and its hints. Write your code in the editor and press Run: if a test fails, the board shows how.");
+    const how = lab.tr("Read this handout first; your file calls it the README. The next tab has your task and its hints. Write your code in the editor and press Run: if a test fails, the board shows how.");
     panels.handout.append(make("div.work-how", how), built(bench.lesson.handout), button("work-primary", `${labels.task} ›`, () => bench.showTab("task")));
     const half = make("div.work-half", list, Object.values(panels));
     half.addEventListener("click", (event) => follow(bench, event));

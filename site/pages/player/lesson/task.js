@@ -11,8 +11,9 @@
       const words = exercise.task ? built(exercise.task) : make("p", lab.tr("The handout describes it."));
       Object.assign(this, { bench, exercise, hints: make("div", { "aria-live": "polite" }), offers: make("div.work-row"), solution: make("div.work-solution", { tabindex: -1 }) });
       this.clicks = exercise.kind === "code" ? null : new lab.lesson.Clicks(bench);
+      const how = this.clicks && make("div.work-how", lab.tr("You need not type here. Click each step below the board, and it is written into your file."));
       fill(bench.panels.task, make("p.work-aside", `${place} · ${exercise.name}`), make("h2", exercise.question),
-        exercise.kind === "prediction" ? [this.clicks.box, words] : [words, this.clicks?.box], this.hints, this.offers, this.solution);
+        exercise.kind === "prediction" ? [this.clicks.box, words] : [how, words, this.clicks?.box], this.hints, this.offers, this.solution);
       bench.panels.task.scrollTop = 0;
       this.show();
     }

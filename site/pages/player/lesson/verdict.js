@@ -53,7 +53,7 @@
           : [lab.tr("Download"), () => lab.lesson.files.offerDownload(bench), lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
       const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
       this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
-        remarks.map((remark) => make("p", remark)), this.installed, prints(this.report));
+        remarks.map((remark) => make("p", remark)), !next && !changed && nextPage(), this.installed, prints(this.report));
     }
 
     failure(failures, at) {
@@ -70,11 +70,16 @@
       hasPassed && button("work-passed.work-plain", lab.tr("See the last version that passed"), () => lab.lesson.versions(bench, test.exercise)));
       bench.editor.markLine(bench.file === test.file && line);
       const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
-      const run = test.run && test.written && !hasBoard ? bench.engine.grader.draw(test.run) : null;
+      const run = test.run && test.written && !hasBoard ? bench.engine.grader.draw({ ...test.run, title: lab.tr("Failed test: {name}", { name: test.run.title }) }) : null;
       const note = test.run?.own ? lab.tr("Your code ran here. Step back to see how it came to this.")
         : lab.tr("Your code fails in this story, too. The verdict is about another case.");
       bench.showBoard(run, lab.tr("Failing run"), note);
     }
+  }
+
+  function nextPage() {
+    const link = document.querySelector(".md-footer__link--next"), title = link?.querySelector(".md-ellipsis")?.textContent.trim();
+    return title && make("div.work-row", make("a.work-onward.work-plain", { href: link.href }, lab.tr("Next in the course: {title}", { title })));
   }
 
   function prints(test) { return test.printed && make("details.work-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(test.printed)); }
