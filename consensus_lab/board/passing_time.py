@@ -38,7 +38,7 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
 def next_timer(world: World, picker: Seeded) -> str:
     """The timer that runs out first, unless a message stops it before. Empty if none is running.
 
-    A timer whose name would be cryptic has a method `on_clock`, which words it.
+    A timer whose name would be cryptic has a method `on_clock`, which gets its process and words it.
     """
     timers = [(due, choice) for due, choice in picker.agenda(world) if isinstance(choice, Fire)]
     if not timers:
@@ -47,7 +47,8 @@ def next_timer(world: World, picker: Seeded) -> str:
     time = duration(due - world.now)
     nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
     who = Names(map(called, sorted(nodes)[:MOST_NAMED]))
-    what = first.timer.on_clock() if hasattr(first.timer, "on_clock") else message_text(first.timer)
+    process = world.processes[first.node]
+    what = first.timer.on_clock(process) if hasattr(first.timer, "on_clock") else message_text(first.timer)
     if due <= world.now:
         return tr("{what} at {who}, due now", what=what, who=who)
     return tr("{what} at {who}, in {time}", what=what, who=who, time=time)

@@ -113,17 +113,24 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
 
     Of several messages between two nodes the first kind stands for all, unless the same kind goes both ways. Of that
     kind the last is drawn, because the picture shows the state after it. A loss is always drawn.
+    Messages that are each `for_one_slot` of a log do not replace each other, so their label counts the slots.
     """
     found = [arrow for step in shown if (arrow := _arrow_of(step))]
     if not found:
         found += _sent(steps, after)
     answers = [_arrow(sender, CLIENT, message, "arrived") for sender, to, message in _sends(steps) if to == CLIENT]
     kept: dict[tuple[Address, Address, bool], Arrow] = {}
+    slots: dict[tuple[Address, Address, Fate], set[int]] = {}
     for arrow in found + answers:
         sender, to, is_lost = key = arrow.sender, arrow.to, arrow.fate == "lost"
         first = kept.get(key) or (arrow if is_lost else kept.get((to, sender, False), arrow))
         if sender != to and first.name == arrow.name:
             kept[key] = arrow
+            if arrow.slot is not None:
+                (same := slots.setdefault((sender, to, arrow.fate), set())).add(arrow.slot)
+                if len(same) > 1:
+                    label = tr("{kind} ({count} slots)", kind=arrow.name, count=len(same))
+                    kept[key] = arrow._replace(label=label)
     return tuple(kept.values())
 
 
@@ -170,4 +177,6 @@ def _arrow(sender: Address, to: Address, message: Any, fate: Fate) -> Arrow:
     If even its name would mislead, `name_on_arrow` returns a word that replaces both.
     """
     text = (hasattr(message, "name_on_arrow") and message.name_on_arrow()) or message_text(message)
-    return Arrow(sender, to, message.on_arrow() if hasattr(message, "on_arrow") else text, text.partition(" ")[0], fate)
+    label = message.on_arrow() if hasattr(message, "on_arrow") else text
+    slot = message.slot if hasattr(message, "for_one_slot") else None
+    return Arrow(sender, to, label, text.partition(" ")[0], fate, slot)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
 from typing import Any
 
 from consensus_lab.board.rounds import Round, content_of
@@ -59,6 +60,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
         facts += sorted(of_steps, key=lambda each: each.weight == RESULT)
         facts += facts_of(style.wording.of_results or _decisions, before, after)
     facts += _of_duplicates(arrivals, steps, max(numbers, default=0))
+    facts += _of_old_messages(numbers if one.on_branch else (), steps, before)
     facts += _still_writing([step for _, step in shown], after, style)
     lost = [step.choice for _, step in shown if isinstance(step.choice, Drop)]
     losses = [*_of_losses(lost, arrivals, after)]
@@ -149,6 +151,24 @@ def _of_silent_senders(arrivals: Sequence[Arrival], before: World) -> Iterator[F
                 yield step.fact("What comes from {senders} was sent before the pause.", DETAIL)
             else:
                 yield step.fact("What comes from {senders} was sent before the crash.", DETAIL)
+
+
+def _of_old_messages(numbers: Sequence[int], steps: Sequence[WorldStep], before: World) -> Iterator[Fact]:
+    """Nor does a message tell of the present, if a restart or a timeout has changed its sender's state since."""
+    for number in numbers:
+        choice = steps[number].choice
+        if not isinstance(choice, Deliver) or isinstance(choice.message, Disconnected):
+            continue
+        who, sent = choice.sender, before.network.find(choice.sender, choice.to, choice.message)
+        if sent is None or not before.machines[who].running:
+            continue
+        for earlier, step in pairwise(steps[max(sent.step - 1, 0) : number]):
+            if step.choice.actor == who and any(each.serial == sent.serial for each in earlier.world.network.flight):
+                old, new = (getattr(each.world.processes.get(who), "state", None) for each in (earlier, step))
+                if isinstance(step.choice, Recover):
+                    yield fact("What comes from {senders} was sent before the crash.", DETAIL, senders=who)
+                elif isinstance(step.choice, Fire) and old != new:
+                    yield fact("What comes from {senders} was sent before the timeout.", DETAIL, senders=who)
 
 
 def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival], after: World) -> Iterator[Fact]:

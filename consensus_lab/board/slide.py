@@ -27,6 +27,7 @@ class Arrow(NamedTuple):
     label: str
     name: str
     fate: Fate
+    slot: int | None = None  # of a log, if the message is about that slot alone
 
     @property
     def gist(self) -> str:

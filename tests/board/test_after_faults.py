@@ -1,8 +1,14 @@
 """Pictures and sentences of states that no story reaches: after a restart, a repair or a second fault."""
 
+from types import SimpleNamespace
+
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.free.boards import free_board
+from consensus_lab.tui.board.menus import losses
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.board.what_if import what_if
+from consensus_lab.tui.opening import open_session
 from tests.board.what_if.every_fault import branch_at, inject
 from tests.board.what_if.test_branches import branch, gone_on
 
@@ -75,3 +81,56 @@ def test_a_run_without_clocks_says_why_a_healthy_session_expires():
     before, *_, after = scenes(free("zookeeper:lock", "fire zk Expire(1)", bare="yes"))
     assert "no clocks" not in before.board.note.text
     assert "no clocks" in after.board.note.text
+
+
+def all_said(deck):
+    return " ".join(map(deck.sentence, range(deck.last + 1)))
+
+
+def test_a_message_on_a_connection_is_lost_with_it():
+    deck = branch("transactions/commits", 6, rounds=0)
+    (offer,) = losses(SimpleNamespace(world=deck.world(deck.last))).entries
+    inject(deck, offer.choice)
+    assert "loses the connection to t1" in deck.sentence(deck.last)
+
+
+def test_an_event_on_a_connection_that_the_client_has_left_is_not_listed():
+    deck = branch("zookeeper/two-tables", 3, "partition c1 | zk c2", rounds=3)
+    inject(deck, "heal all")
+    items = gone_on(deck, 4).scene(deck.last).board.body.items
+    assert [item.chip.text for item in items.values()].count("NodeDataChanged") == 1
+
+
+def test_several_slots_are_not_told_as_one():
+    deck = branch("multi-paxos/pipeline", 4, "crash s1", rounds=3)
+    assert {"Accept (3 slots)", "Accepted (3 slots)"} <= labels(deck)
+    assert "in slot 1 and 2 more records" in deck.sentence(5)
+
+
+def test_an_old_message_is_not_told_as_news():
+    deck = branch("three-phase-commit/commits", 2, "pause coordinator", rounds=1)
+    inject(deck, "resume coordinator")
+    assert "p1 and p2 was sent before the timeout" in gone_on(deck, 1).sentence(deck.last)
+    assert "sent before" not in all_said(gone_on(deck, 4)).partition("before the timeout")[2]
+    assert "before the crash" in all_said(branch("two-phase-commit/commits", 2, "crash p1", "recover p1", rounds=1))
+
+
+def test_a_server_that_joins_hears_of_no_new_epoch():
+    deck = branch("zab/normal", 99, "crash n1", "recover n1", rounds=7)
+    assert "n3 tells n1 that its epoch is 1." in all_said(deck)
+    assert any("the next ping at n3" in scene.timer for scene in scenes(deck))
+
+
+def test_the_next_timer_names_the_client_of_a_session():
+    timers = " ".join(scene.timer for scene in scenes(free("zookeeper:slow-lock", 4, "crash c3", 5)))
+    assert "the expiry of c3's session" in timers
+    assert "Tick" not in timers
+
+
+def test_adding_a_proposer_asks_for_its_value():
+    model = BoardModel(open_session("paxos/one-proposer", step=5))
+    line = next(each for each in what_if(model).entries if each.text == "add a proposer").choice()
+    line.press("", "pizza")
+    line.enter().choice()
+    assert model.world.processes["p2"].value == "pizza"
+    assert "p3" not in model.world.machines

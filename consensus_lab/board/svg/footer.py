@@ -61,10 +61,8 @@ class Footer:
     def _message(self, same: Sequence[Arrow], label: str) -> None:
         size = self.size
         senders, receivers = (
-            block(
-                tr(", ").join(dict.fromkeys(guest_name(arrow[end]) for arrow in same)), size.small, room=size.inner // 3
-            )
-            for end in (0, 1)
+            block(tr(", ").join(dict.fromkeys(map(guest_name, ends))), size.small, room=size.inner // 3)
+            for ends in ([arrow.sender for arrow in same], [arrow.to for arrow in same])
         )
         start = size.margin + senders.width + 5
         after = start + ARROW + 5 + receivers.width + 10

@@ -10,6 +10,7 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, message, upon
+from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import Closed, LeaderLost, State, Welcome
 from consensus_lab.protocols.election.peer import LEARNING, Peer
 
@@ -29,6 +30,9 @@ class Tick:
     """Timer of a leader: it is time to ping. Apache ZooKeeper 3.9, Leader.lead."""
 
     heartbeat = True
+
+    def on_clock(self, process: Any) -> str:
+        return tr("the next ping")
 
 
 @message

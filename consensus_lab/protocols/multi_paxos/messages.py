@@ -120,6 +120,7 @@ class Accept:
     """
 
     key_fields = ("ballot", "slot", "command")
+    for_one_slot = True
 
     ballot: Ballot
     slot: int
@@ -167,6 +168,8 @@ class Accepted:
 
     Lamport (2001), section 2.2, phase 2(b), and section 3.
     """
+
+    for_one_slot = True
 
     ballot: Ballot
     slot: int

@@ -136,8 +136,8 @@ def _of_record(record: Any) -> str | None:
     match record:
         case m.Prepare(ballot):
             return tr("the promise for {ballot}", ballot=brief(ballot))
-        case m.Accept(command=command):
-            return tr("the vote for {value}", value=in_short(command))
+        case m.Accept(_, slot, command):
+            return tr("the vote for {value} in slot {slot}", value=in_short(command), slot=slot)
         case m.Request():
             return tr("the number of the request")
     return tr("a snapshot") if isinstance(record, m.Snapshot) else None

@@ -118,7 +118,8 @@ def _row(view: View, me: Address, peers: Peers) -> Iterator[tuple[Zxid, Chip]]:
     for snapshot in filter(None, (peer.received, peer.history.base)):
         if inside := _inside(snapshot.zxid, peers):
             drawn = "dashed" if snapshot is peer.received else look(inside[-1])
-            bar = Chip(tr("snapshot"), tone_number(inside[-1].epoch), drawn, joins=True)
+            text = tr("snap {zxid}", zxid=brief(inside[-1]))  # a wider text would push columns out of sight
+            bar = Chip(text, tone_number(inside[-1].epoch), drawn, joins=True)
             yield from ((zxid, bar) for zxid in inside)
     for txn in peer.not_logged[-MOST:]:
         yield txn.zxid, Chip(brief(txn.zxid), tone_number(txn.zxid.epoch), "dashed")

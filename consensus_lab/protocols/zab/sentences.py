@@ -161,7 +161,7 @@ def _preparation(delivery: Delivery, event: Event) -> Iterator[Fact]:
         case m.FOLLOWERINFO() | m.OBSERVERINFO():
             yield fact("{senders} {senders:registers|register} with {who}.", **ends)
         case m.LEADERINFO(zxid):
-            yield fact("{senders} tells {who} that the new epoch is {epoch}.", epoch=zxid.epoch, **ends)
+            yield fact("{senders} tells {who} that its epoch is {epoch}.", epoch=zxid.epoch, **ends)
         case m.ACKEPOCH():
             yield fact("{senders} {senders:reports its last zxid|report their last zxids} to {who}.", **ends)
         case m.Connect():

@@ -9,7 +9,7 @@ from string import digits
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import Address, Disconnected, Links
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
@@ -25,6 +25,7 @@ from consensus_lab.sim import (
     Partition,
     Pause,
     Recover,
+    Reset,
     Resume,
     Submit,
     World,
@@ -195,17 +196,24 @@ def named(envelope: Envelope) -> str:
     return f"{envelope.sender} → {envelope.to} {message_text(envelope.message)}"
 
 
-def _drop(envelope: Envelope) -> Drop:
+def _drop(envelope: Envelope, world: World) -> Drop | Reset:
+    """A connection loses no single message: it breaks, with all that is on it."""
+    if world.network.links is Links.FIFO and not isinstance(envelope.message, Disconnected):
+        return Reset(*envelope.link)
     return Drop(envelope.sender, envelope.to, envelope.message)
 
 
 def losses(model: BoardModel) -> Menu:
     """The messages on their way. If there are none, those of the round in sight can be lost instead."""
-    flying = possible(model.world, [Offer(named(each), _drop(each)) for each in on_their_way(model.world)])
+    world = model.world
+    flying = possible(world, [Offer(named(each), _drop(each, world)) for each in on_their_way(world)])
+    if flying and world.network.links is Links.FIFO:
+        return Menu(tr("Lose which message? Its connection breaks, as in TCP."), flying)
     if flying:
         return Menu(tr("Lose which of the messages that are on their way?"), flying)
-    arrived = [Offer(named(each), _drop(each), back=1) for each in _arrived(model)]
-    return Menu(tr("Go back one round, and lose which message?"), arrived, tr("No message is on its way."))
+    arrived = [Offer(named(each), _drop(each, world), back=1) for each in _arrived(model)]
+    arrived = possible(model.deck.world(max(model.at - 1, 0)), arrived)
+    return Menu(tr("Go back one round, and lose which message?"), arrived, tr("No message can be lost now."))
 
 
 def of_node(model: BoardModel, node: Address) -> Menu:
@@ -234,11 +242,12 @@ def of_arrow(model: BoardModel, arrow: Arrow) -> Menu:
 def _of_link(model: BoardModel, link: tuple[Address, Address]) -> Iterator[Offer]:
     for envelope in _arrived(model):
         if envelope.link == link:
-            yield Offer(tr("go back one round, and lose {message}", message=named(envelope)), _drop(envelope), back=1)
+            text = tr("go back one round, and lose {message}", message=named(envelope))
+            yield Offer(text, _drop(envelope, model.world), back=1)
     for envelope in on_their_way(model.world):
         if envelope.link == link:
             again = Duplicate(envelope.sender, envelope.to, envelope.message)
-            lose = Offer(tr("lose {message}", message=named(envelope)), _drop(envelope))
+            lose = Offer(tr("lose {message}", message=named(envelope)), _drop(envelope, model.world))
             yield from possible(model.world, [lose, Offer(tr("duplicate it"), again)])
 
 

@@ -103,6 +103,10 @@ def _try(model: BoardModel, experiment: Experiment) -> Menu | None:
             if then.name == experiment.name and not then.refusal:
                 text = tr("go back to round {round}, and {what}", round=at, what=then.text)
                 return Menu(experiment.refusal, [Offer(text, partial(model.try_out, then, model.at - at))])
+    if experiment.name == "add" and newcomer(model.world.cast) and not (experiment.refusal or model.world.requests):
+        asking = line(model)  # a proposer keeps its first value, so one that is typed afterwards would need another
+        asking.pick(len(asking.entries) - 1)
+        return asking
     model.try_out(experiment)
     return None
 

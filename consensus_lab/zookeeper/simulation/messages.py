@@ -259,6 +259,9 @@ class Tick(Described):
 
     heartbeat = True
 
+    def on_clock(self, process: Any) -> str:
+        return tr("a ping or a reconnect")
+
     def deed(self, to: str) -> str:
         return tr("waits a while")
 
@@ -278,7 +281,7 @@ class Slept(Described):
     def arrival(self, sender: str, to: str) -> str:
         return tr("{to} has slept enough", to=to)
 
-    def on_clock(self) -> str:
+    def on_clock(self, process: Any) -> str:
         return "zk.sleep"
 
 
@@ -316,8 +319,11 @@ class Expire(Described):
     def arrival(self, sender: str, to: str) -> str:
         return tr("session {session} expires", session=self.session)
 
-    def on_clock(self) -> str:
-        return tr("the expiry of session {session}", session=self.session)
+    def on_clock(self, process: Any) -> str:
+        (who, _), *later = process.view.sessions[self.session - 1 :]
+        if (who, True) in later:
+            return tr("the expiry of {who}'s old session", who=who)
+        return tr("the expiry of {who}'s session", who=who) if who else tr("the expiry of a session")
 
 
 @message

@@ -96,6 +96,8 @@ def _writes(view: View) -> Iterator[tuple[str, Item]]:
 
 
 def _events(view: View, name: Address) -> Iterator[tuple[str, Item]]:
-    events = (moment.word for moment in past_without_pings(view, name) if isinstance(moment.word, Event))
+    """A client that has hung up does not read what still comes on the old connection."""
+    heard = (each.word for each in past_without_pings(view, name) if each.before.state is KeeperState.CONNECTED)
+    events = (word for word in heard if isinstance(word, Event))
     for place, event in enumerate(events):
         yield f"{place:03}", Item(Chip(NAMES[event.type.name], "violet", "hollow", fleeting=True), event.path)
