@@ -58,7 +58,7 @@ def _is_sound(name: str, fact: Any) -> bool:
     match name:
         case "version":
             return bool(fact == VERSION)
-        case "passed":
+        case "passed" | "skipped":
             return _are_texts(fact)
         case "hints":
             return isinstance(fact, dict) and all(isinstance(count, int) and count >= 0 for count in fact.values())

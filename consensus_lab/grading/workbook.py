@@ -73,6 +73,11 @@ class Workbook:
         """Add to the progress. Returns why that is not possible; empty if all went well."""
         return self.progress.add(**facts)
 
+    @property
+    def blank(self) -> dict[str, list[str]]:
+        """The facts to remember when the lesson starts over."""
+        return {"passed": []} | ({"skipped": []} if "skipped" in self.progress.facts else {})
+
     def remember_report(self, report: Report) -> str:
         """Store the grades, and for each failure its first difference from the library. An exercise that was not graded
         or could not be judged keeps its old result. A single file, as a teacher may grade it, has no stored progress.
@@ -112,15 +117,25 @@ class Workbook:
         return frozenset(self.progress.facts.get("passed", ()))
 
     @property
+    def done(self) -> frozenset[str]:
+        """The exercises that `learn` does not lead back to: those that have passed, and skipped warm-ups."""
+        return self.passed | frozenset(self.progress.facts.get("skipped", ()))
+
+    def skip(self, exercise: Exercise) -> None:
+        """Note that the student moves on from an exercise. That settles a warm-up, though without its points."""
+        if exercise.warm_up and exercise.name not in self.done:
+            self.remember(skipped=sorted(self.done - self.passed | {exercise.name}))
+
+    @property
     def next(self) -> Exercise:
-        """The first exercise not passed yet, and an extra stage only after all others; the last one when all are."""
+        """The first exercise not done yet, and an extra stage only after all others; the last one when all are."""
         exercises = (*self.lesson.required, *self.lesson.exercises)
-        return next((exercise for exercise in exercises if exercise.name not in self.passed), exercises[-1])
+        return next((exercise for exercise in exercises if exercise.name not in self.done), exercises[-1])
 
     @property
     def is_finished(self) -> bool:
-        """Whether all exercises have passed, except perhaps extra stages."""
-        return all(exercise.name in self.passed for exercise in self.lesson.required)
+        """Whether all exercises have passed, except perhaps extra stages and skipped warm-ups."""
+        return all(exercise.name in self.done for exercise in self.lesson.required)
 
     @property
     def version(self) -> str:
@@ -193,7 +208,7 @@ class Workbook:
             self.add_absent()  # else the file would get an exercise that its handout does not know
         with writing(self.exercise):
             write_whole(self.exercise, shipped if only is None else self._with([only]))
-        self.remember(passed=[] if only is None else sorted(self.passed - {only.name}))
+        self.remember(**{"passed": sorted(self.passed - {only.name})} if only else self.blank)
         return backup
 
     def add_absent(self) -> tuple[Exercise, ...]:
@@ -279,7 +294,7 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
             book.back_up(path)
         for name in lesson.files:
             (folder / name).write_bytes(_for_students(lesson, name))
-    book.remember(passed=[])
+    book.remember(**book.blank)
     return book
 
 

@@ -40,7 +40,7 @@ class NumberingProcessor(PrepRequestProcessor):
 
 
 class VersionProcessor(PrepRequestProcessor):
-    """Exercise 3: a client writes only if the node has a certain version. What is the new version?"""
+    """Warm-up 3: a client writes only if the node has a certain version. What is the new version?"""
 
     def next_version(self, current: int, expected: int) -> int:
         # These lines also refuse a client that sends -1, which means any version. Repair them:

@@ -23,7 +23,7 @@ class Forecast(Prediction):
 
 
 class SessionList(SessionTracker):
-    """Exercise 2: a server knows all sessions. Which id does a new one get, and does an old one continue?"""
+    """Warm-up 2: a server knows all sessions. Which id does a new one get, and does an old one continue?"""
 
     def first_id(self, server_id: int, now: int) -> int:
         raise NotImplementedError("Which two numbers together are different at each start of each server?")
@@ -33,7 +33,7 @@ class SessionList(SessionTracker):
 
 
 class Buckets(ExpiryQueue):
-    """Exercise 3: all sessions of one tick expire together. At the end of which tick does this session expire?"""
+    """Warm-up 3: all sessions of one tick expire together. At the end of which tick does this session expire?"""
 
     def round_up(self, time: int) -> int:
         # With this line sessions expire too early. Repair it:

@@ -51,7 +51,7 @@ class PendingRequests(ClientCnxn):
 
 
 class RootedClient(ClientCnxn):
-    """Exercise 5: a program sees only a part of the tree, as if it were the whole. What does it call a node?"""
+    """Warm-up 5: a program sees only a part of the tree, as if it were the whole. What does it call a node?"""
 
     def unchroot(self, path: str) -> str:
         raise NotImplementedError("What does every path begin with? What is the root of this part called?")

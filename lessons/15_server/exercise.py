@@ -25,7 +25,7 @@ class Forecast(Prediction):
 
 
 class Writer(OutputArchive):
-    """Exercise 2: a request must be sent as bytes. How does the receiver know where a text ends?"""
+    """Warm-up 2: a request must be sent as bytes. How does the receiver know where a text ends?"""
 
     def write_buffer(self, value: bytes | None) -> None:
         raise NotImplementedError("What must you write before the bytes? What do you write if there is no value?")

@@ -26,7 +26,7 @@ class Forecast(Prediction):
 
 
 class MyPeer(Peer):
-    """Exercise 2: your rules of lessons 05 and 06 in one server. Who may lead, and when is a write safe?"""
+    """Warm-up 2: your rules of lessons 05 and 06 in one server. Who may lead, and when is a write safe?"""
 
     def succeeds(self, new: Vote, old: Vote) -> bool:
         # With this line a server without the latest writes can win. Repair it:
@@ -55,7 +55,7 @@ class HonestTree(DataTree):
 
 
 class MyEnsemble(Ensemble):
-    """Exercise 5: three real servers are killed in turn while clients work. Do your rules keep every promise?"""
+    """Warm-up 5: three real servers are killed in turn while clients work. Do your rules keep every promise?"""
 
     def rules(self) -> Sequence[type]:
         raise NotImplementedError("Which of your classes do the servers use?")
