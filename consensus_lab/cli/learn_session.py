@@ -140,13 +140,14 @@ class LearnSession:
 
         A student who goes on from an exercise that is offered does not want it, and is not led back to it.
         """
-        exercises, passed = self.book.lesson.exercises, self.book.passed
+        exercises, passed = self.book.lesson.exercises, self.book.done
         passed |= {exercise.name for exercise in self.book.absent if self.is_absent}
         after = [*exercises[self.exercise.number :], *exercises[: self.exercise.number]]
         return next((exercise for exercise in after if exercise.name not in passed and not exercise.extra), None)
 
     def _next(self) -> bool:
         """The next exercise that has not passed; after the last one the next lesson."""
+        self.book.skip(self.exercise)
         if self._pending is not None:
             return self._go_to(self._pending)
         if any(not stage.extra for stage in self.book.stale):
@@ -209,6 +210,8 @@ class LearnSession:
             yield from (progress_bar(self.book, self.exercise), "")
         if not lesson.is_project or self.report is None:  # the verdict repeats it, and a run needs the room
             yield from (f"{self.exercise.asked}: {self.exercise.question}", "")
+        if self.exercise.warm_up and not self.has_passed:
+            yield from (tr("This is a warm-up. Press n to skip it; you can come back for its points."), "")
         yield from [*offer(self.book), ""] if self.is_absent else ()
         yield from [*self.news, ""] if self.news else ()
 
@@ -277,7 +280,8 @@ class LearnSession:
     def _list(self) -> Iterator[str]:
         for exercise in self.book.lesson.exercises:
             here, done = ">" if exercise == self.exercise else " ", "✓" if exercise.name in self.book.passed else "·"
-            yield f"{here} {exercise.number} {done} {exercise.name}: {exercise.question}"
+            name = tr("{name} (warm-up)", name=exercise.name) if exercise.warm_up else exercise.name
+            yield f"{here} {exercise.number} {done} {name}: {exercise.question}"
         yield tr("Press a number to go to that exercise.")
 
     def _solution(self) -> Iterator[str]:

@@ -63,6 +63,7 @@ def _exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any
         "name": exercise.name,
         "question": exercise.question,
         "extra": exercise.extra,
+        "warmUp": exercise.warm_up,
         "kind": KINDS.get(exercise.base, "code"),
         "task": as_html(task_of(exercise, handout), "task"),
         "hints": [{"title": title.partition(" {#")[0], "html": as_html(body, "hint")} for title, _, body in hints],

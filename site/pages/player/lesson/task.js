@@ -13,6 +13,7 @@
       this.clicks = exercise.kind === "code" ? null : new lab.lesson.Clicks(bench);
       const how = this.clicks && make("div.work-how", lab.tr("You need not type here. Click each step below the board, and it is written into your file."));
       fill(bench.panels.task, make("p.work-aside", `${place} · ${exercise.name}`), make("h2", exercise.question),
+        exercise.warmUp && make("div.work-how", lab.tr("This is a warm-up. You may skip it, and come back for its points later.")),
         exercise.kind === "prediction" ? [this.clicks.box, words] : [how, words, this.clicks?.box], this.hints, this.offers, this.solution);
       bench.panels.task.scrollTop = 0;
       this.show();
