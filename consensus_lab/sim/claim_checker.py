@@ -15,6 +15,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
+from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.world import World, lacks
@@ -58,10 +59,13 @@ class ClaimChecker:
 
     def _refute(self, claim: Invariant, world: World) -> Violation | None:
         try:
-            holds = self.view.derive(claim.check) is None
+            return None if self.view.derive(claim.check) is None else claim.refute(world)
+        except TimeLimit:  # if the check itself is endless, it is stopped again; otherwise the time of the run is up
+            if violation := claim.refute(world):
+                return violation
+            raise
         except (Exception, Unseen):  # the world has all there is, and `refute` says what an exception means
-            holds = False
-        return None if holds else claim.refute(world)
+            return claim.refute(world)
 
 
 class _NotingView:

@@ -85,7 +85,7 @@ class Coverage:
     def note(self, before: Process | None, step: WorldStep) -> None:
         """Count one step. `before` is the process that takes it, as it was before; None if its node was down."""
         self.verbs[step.choice.verb] += 1
-        message = _message(step.choice)
+        message = received_by(step.choice)
         process = _recovered(step) if isinstance(step.choice, Recover) else before
         if message is None or process is None:
             return
@@ -173,7 +173,7 @@ def _name(state: Any) -> str:
     return state.name if isinstance(state, Enum) else str(state)
 
 
-def _message(choice: Choice) -> Any:
+def received_by(choice: Choice) -> Any:
     """The message that a node receives by this choice; None if it receives none."""
     match choice:
         case Deliver():
@@ -227,9 +227,9 @@ watcher: ContextVar[Coverage | None] = ContextVar("watcher", default=None)
 
 
 @contextmanager
-def watching() -> Iterator[Coverage]:
+def watching(coverage: Coverage | None = None) -> Iterator[Coverage]:
     """Measure everything that is searched, staged or played in this block."""
-    coverage = Coverage()
+    coverage = coverage or Coverage()
     token = watcher.set(coverage)
     try:
         yield coverage

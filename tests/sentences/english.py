@@ -25,6 +25,7 @@ from consensus_lab.kernel.typed_text import key_of, prose
 from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
+from consensus_lab.protocols.transactions.invariants import released
 from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files
 from consensus_lab.scenarios.chapters import CHAPTERS
 from consensus_lab.scenarios.free.boards import FREE_BOARDS
@@ -123,6 +124,7 @@ def of_rules() -> Iterator[Sentence]:
     of_projects = (*atomic_commit.INVARIANTS, atomic_commit.invariants.usefulness, *of_logs)
     yield from (Sentence(claim.sentence, f"a project, {claim.name}") for claim in of_projects)
     yield from (Sentence(claim.sentence, f"copies, {claim.name}") for claim in (fitting, each_is_answered))
+    yield Sentence(released.sentence, "transactions, RELEASED")
     for name in protocols():
         searches = [wrong.search for wrong in wrong_answers(name) if wrong.search]
         further = [each for one in searches for each in (one.claim, one.quiescent) if isinstance(each, Invariant)]

@@ -7,6 +7,7 @@ from hypothesis import given, settings
 
 from consensus_lab.grading.exercise_checks import perform
 from consensus_lab.kernel import Invariant, View
+from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.invariant import summary
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol, words_of
@@ -87,3 +88,17 @@ def test_a_claim_is_checked_again_only_when_its_inputs_have_changed():
     assert [checker.violations(world) for world in (first, later)] == [(), ()]
     assert len(asked) == 1
     assert checker.violations(after(later, "deliver a -> b Ping"))
+
+
+def test_the_time_limit_of_a_run_ends_it_also_if_it_strikes_inside_a_claim():
+    strikes = [TimeLimit("it ran for 30 seconds")]
+
+    def holds(view):
+        if strikes:
+            raise strikes.pop()
+
+    cast = protocol("ping").cast().claiming(Invariant("HOLDS", "all is well", holds))
+    with pytest.raises(TimeLimit):
+        ClaimChecker(cast).violations(World.of(cast))
+    strikes += [TimeLimit("it ran for 30 seconds")] * 2  # the check itself is endless
+    assert "the check itself failed with TimeLimit" in ClaimChecker(cast).violations(World.of(cast))[0].witness

@@ -20,9 +20,9 @@ def locked(view: View) -> str | None:
 
 
 @invariant("UNDONE", "an abort restores the value from before the transaction")
-def undone(view: View) -> str | None:
-    changed = (address for address, p in participants(view).items() if p.state is State.ABORT and p.value != "old")
-    return next((f"{address} has aborted and keeps the new value" for address in changed), None)
+def undone(view: View) -> str | None:  # for three-phase commit, too
+    changed = (a for a, p in view.processes.items() if getattr(p, "value", "old") != "old" and p.state.name == "ABORT")
+    return next((f"{address} has aborted and lacks the old value" for address in changed), None)
 
 
 @invariant("AC5", "when all nodes are up, every participant decides, and the coordinator hears of it")

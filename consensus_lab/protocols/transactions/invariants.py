@@ -8,7 +8,7 @@ from itertools import combinations
 from consensus_lab.kernel import Address, View, invariant
 from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.messages import Write
-from consensus_lab.protocols.transactions.store import OPENING
+from consensus_lab.protocols.transactions.store import OPENING, Store
 
 
 def clients(view: View) -> Iterator[tuple[Address, Client]]:
@@ -73,6 +73,13 @@ def no_lost_update(view: View) -> str | None:
 @invariant("ENDED", "once all failures are repaired, every transaction that has begun ends")
 def ended(view: View) -> str | None:
     return next((f"the transaction of {me} has not ended" for me, client in clients(view) if client.is_running), None)
+
+
+@invariant("RELEASED", "in the end no finished transaction holds a lock")
+def released(view: View) -> str | None:
+    store = view.processes.get("store")
+    holders = {me for me, _ in (*store.drafts.values(), *store.read_locks)} if isinstance(store, Store) else set()
+    return next((f"{me} has ended and keeps a lock" for me, c in clients(view) if c.outcome and me in holders), None)
 
 
 INVARIANTS = (whole, no_dirty_read, repeatable, no_phantom, no_lost_update)

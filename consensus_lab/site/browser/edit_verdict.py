@@ -2,14 +2,15 @@
 
 The verdict is red if a run breaks a claim. It blames the edit only if the original rules pass the same trial, because
 many figures show a protocol that is wrong on purpose. It is green only if nothing was found, every search of the proof
-came to its end and was not tiny, every changed line ran in one of these searches, and every story still ends as it is
-told. The last condition covers the promises that are no claim of a cast, such as "a peer that knows the decision helps
-out". In all other cases the verdict is neutral, and says what is missing.
+came to its end and was not tiny, every changed line ran in one of these searches, every story still ends as it is told,
+and no step leaves out what the original rules do (see `deviations`). The last two conditions cover the promises that no
+claim states. In all other cases the verdict is neutral, and says what is missing.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import nullcontext
 
 from consensus_lab.check import Ruling
 from consensus_lab.check.engine.what_ran import RAN
@@ -20,7 +21,9 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.copies.invariants import fitting
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.sim import Pick
+from consensus_lab.sim.coverage import watching
 from consensus_lab.site.browser.changed_lines import Line
+from consensus_lab.site.browser.deviations import StepsTaken
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words, search_in_words
 from consensus_lab.site.browser.trial_plans import trials_for
@@ -41,10 +44,12 @@ class EditCheck:
         self.inherited: list[tuple[Trial, Outcome]] = []  # failures that the original rules have, too
         self.ran: set[Line] = set()
         self.searched: set[Line] = set()  # the lines that ran in a search of the proof
+        self.taken: dict[Trial, StepsTaken] = {}  # only where the verdict can be green
 
     def finding(self) -> Finding:
         with self.edits.suspended():
             trials = list(dict.fromkeys(trials_for(self.figure, self.edits.methods)))
+        self.taken = {trial: StepsTaken(trial.cast) for trial in trials if any(map(_proves, trials))}
         for number, trial in enumerate(trials, 1):
             self.tell({"trial": number, "trials": len(trials)})
             if _proves(trial) and any(_proves(t) and o.verdict and o.verdict.stopped for t, o in self.passed.items()):
@@ -53,6 +58,9 @@ class EditCheck:
             if outcome.broken:
                 return self._shown(trial, outcome, tr("The original rules pass the same test."))
             self.passed[trial] = outcome
+        return self._unrefuted()
+
+    def _unrefuted(self) -> Finding:
         if self.inherited:
             return self._shown(*self.inherited[0], not_to_blame())._replace(inherited=True)
         for trial, outcome in self.passed.items():
@@ -65,6 +73,11 @@ class EditCheck:
             if self._is_as_told(trial) and (lacking := _decisions(self.unedited(trial, "")) - _decisions(outcome)):
                 sentence = "With the original rules this run has the decision '{decision}', and with yours it has not."
                 return self._ends_otherwise(trial, outcome, tr(sentence, decision=min(lacking)))
+        deviation = next(filter(None, (taken.deviation(self.edits) for taken in self.taken.values())), "")
+        sure = (trial for trial in self.passed if _proves(trial) or not getattr(trial, "faults", True))
+        if deviation and not any(self.unedited(trial, "").broken for trial in sure):  # a repair has to deviate
+            headline = tr("Not proved: the claims hold, but they do not cover all that your change does.")
+            return Finding(Ruling.UNDECIDED.value, headline, [deviation, *self._account()])
         return Finding(Ruling.PROVED.value, translated("proved within this bound"), self._account())
 
     def _own_outcome(self, trial: Trial) -> Outcome:
@@ -74,7 +87,8 @@ class EditCheck:
             claims -= {outcome.broken for earlier, outcome in self.inherited if not isinstance(earlier, Known)}
         while True:
             RAN.clear()
-            outcome = trial.outcome(self.edits.cast(judging(trial.cast, claims)), self.tell)
+            with watching(self.taken[trial]) if self.taken else nullcontext():
+                outcome = trial.outcome(self.edits.cast(judging(trial.cast, claims)), self.tell)
             self.ran |= RAN
             self.searched |= RAN if _proves(trial) else set()
             if not outcome.broken or self.unedited(trial, outcome.broken).broken != outcome.broken:

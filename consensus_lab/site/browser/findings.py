@@ -36,6 +36,7 @@ def cast_in_words(cast: Cast) -> str:
     roles = Counter(role_of(process).lower() for process in cast.processes.values())
     parts = [_several(count, role) for role, count in roles.items()]
     parts += [tr("{node} votes no", node=node) for node in cast.parameters.get("unwilling", ())]
+    parts += [f"{word}={cast.parameters[word]}" for word in ("level", "variant") if word in cast.parameters]
     nodes, requests = tr(", ").join(parts), [f"{to} {message_text(request)}" for to, request in cast.requests]
     requests = [cast.parameters.get("work", "sum")] if cast.protocol == "transactions" else requests
     if not 0 < len(requests) <= 3:

@@ -17,6 +17,7 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.mutants import Mutant, bank
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
+from consensus_lab.protocols.transactions.invariants import released
 from consensus_lab.scenarios.catalogue import make_cast, protocol, scenario_files
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import TextScript, read_beats
@@ -42,6 +43,7 @@ class Plan(NamedTuple):
 CRASH = {"crashes": 1, "timeouts": 1}
 SILENCE_MEANS_A_CRASH = {"crashes": 1, "timeouts": 3, "timers": "late"}
 WORK = ("work=sum", "work=read-twice", "work=list-twice", "work=deposits")
+TWICE = " twice"
 VOTES = ("", "participants=3", "unwilling=p2")
 PLANS = {
     "ping": Plan(
@@ -71,6 +73,12 @@ PLANS = {
     "zab": Plan(6_000, ("writes=3", "writes=6,window=1")),
     "zookeeper": Plan(3_000, ("clients=3",)),
 }
+RELATED = {  # small searches of other casts that share the rules. TWICE: the first node gets a second request.
+    "transactions": ("level=read-uncommitted", "level=read-committed", "level=repeatable-read,work=read-twice", TWICE),
+    "two-phase-commit": ("participants=1,variant=presumed-abort", "participants=1,variant=presumed-commit"),
+    "three-phase-commit": ("participants=1,unwilling=p1",),
+    "voting": (f"acceptors=1{TWICE}",),
+}
 
 
 def trials_for(figure: Scenario, methods: Collection[str]) -> Iterator[Trial]:
@@ -93,10 +101,10 @@ def trials_for(figure: Scenario, methods: Collection[str]) -> Iterator[Trial]:
 def _claiming_all(cast: Cast) -> Cast:
     """With the promises that the chapter makes beside those of the cast."""
     more: tuple[Invariant, ...] = ()
-    if cast.protocol == "two-phase-commit":
+    if cast.protocol in ("two-phase-commit", "three-phase-commit"):
         from consensus_lab.mutants.two_phase_commit.claims import locked, undone  # other figures start without it
 
-        more = (locked, undone)
+        more = (locked, undone) if cast.protocol == "two-phase-commit" else (undone,)
     return cast.claiming(*(cast.invariants or protocol(cast.protocol).INVARIANTS), *more)
 
 
@@ -104,12 +112,15 @@ def _claiming_all(cast: Cast) -> Cast:
 def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
     """Runs without faults, a few with faults, the searches of the proof, and many more runs."""
 
-    def made(text: str) -> tuple[str, Cast]:
-        load = getattr(protocol(name), "LOAD", ())
-        cast = _claiming_all(make_cast(name, dict([*load, *variant, *read_parameters(text)]).items()))
+    def made(text: str, kind: str = "cast") -> tuple[str, Cast]:
+        load, words = getattr(protocol(name), "LOAD", ()), read_parameters(text.removesuffix(TWICE))
+        cast = _claiming_all(make_cast(name, dict([*load, *variant, *words]).items()))
         if name == "copies":
             cast = replace(cast.claiming(*cast.invariants, fitting), eventually=(*cast.eventually, each_is_answered))
-        return f"cast {text}", cast
+        if name == "transactions":
+            cast = replace(cast, eventually=(*cast.eventually, released))
+        again = [(cast.requests[0][0], cast.requests[-1][1])] if text.endswith(TWICE) else []
+        return f"{kind} {text}", replace(cast, requests=(*cast.requests, *again))
 
     plan = PLANS.get(dict(variant).get("variant", name), PLANS[name])
     casts = [made(text) for text in plan.random]
@@ -117,11 +128,12 @@ def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
         ",".join(f"{word}={value}" for word, value in own if word not in ("ticking", "wishes", "requests", *VARIANT))
     )
     casts += [figures] * all(figures[1].parameters != cast.parameters for _, cast in casts)
+    related = [Exhaustive(*made(text, "related"), CRASH) for text in RELATED.get(name, ()) if plan.proof]
     share = plan.events // len(casts)
     return (
         [*(_one_request(*each) for each in casts if plan.proof), *(Random(*each, 100, faults=False) for each in casts)],
         [Random(*each, share // 4) for each in casts],
-        [Exhaustive(*made(text), bound, proves=True) for text, bound in plan.proof],
+        [*(Exhaustive(*made(text), bound, proves=True) for text, bound in plan.proof), *related],
         [Random(*each, share * 3 // 4, first_seed=1_000) for each in casts],
     )
 

@@ -19,6 +19,7 @@ from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.trace import header_for, read
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
+from consensus_lab.protocols.transactions.invariants import released
 from consensus_lab.scenarios.catalogue import LADDER, protocol
 from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
 from consensus_lab.scenarios.progress import open_goals
@@ -49,7 +50,7 @@ def defined_claims() -> Iterator[Invariant]:
 
 def test_every_claim_has_a_refuter() -> None:
     casts = [refuter.cast for refuter in REFUTERS]
-    of_edits = {fitting, each_is_answered}  # no command lists them; test_edit_verdict.py refutes them
+    of_edits = {fitting, each_is_answered, released}  # no command lists them; test_edit_verdict.py refutes them
     assert set(defined_claims()) - of_edits == {
         claim for cast in casts for claim in (*cast.invariants, *cast.eventually)
     }

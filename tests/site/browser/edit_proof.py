@@ -3,7 +3,8 @@
     python -m tests.site.browser.edit_proof [--every N] [--large-every N] [PROTOCOL ...]
 
 The oracle shares the engines with the button, but none of its plans: it has other casts, other seeds,
-larger bounds, and several times the budget. Our wrong answers need no oracle.
+larger bounds, and several times the budget. Our wrong answers need no oracle. It shares the claims, too, so a green
+verdict must also be listed in `harmless_edits`.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import search
 from consensus_lab.site.browser.trial_plans import PLANS, VARIANT
+from tests.site.browser.harmless_edits import HARMLESS
 from tests.site.browser.wrong_edits import Edit, mechanical, offered, ours
 
 TWO_CRASHES = {"crashes": 2, "timeouts": 2}
@@ -93,6 +95,8 @@ def outcome_of(edit: Edit) -> tuple[str, str]:
         return "refuted", found.headline
     broken = f"a wrong answer; {found.headline}" if edit.known_wrong else broken_promise(edit)
     if found.ruling == "proved":
+        if f"{edit.rule}: {edit.what}" not in HARMLESS.get(edit.story.partition("/")[0], ()):
+            broken = broken or "it is not listed in harmless_edits.py"
         return "FALSE GREEN" if broken else "green", broken
     return "missed" if broken else "neutral", broken or f"{found.headline} {found.details[0]}"
 

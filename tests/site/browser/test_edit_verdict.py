@@ -8,6 +8,7 @@ from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import cast_named
 from tests.site.browser.asking import END, changed, opened, searched, source
 from tests.site.browser.edit_proof import broken_promise, outcome_of, verdict_on
+from tests.site.browser.harmless_edits import HARMLESS
 from tests.site.browser.wrong_edits import Edit, mechanical, ours
 
 pytestmark = pytest.mark.long
@@ -92,10 +93,42 @@ def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change
         (("copies/both-agree", "ConsistentCopy.answer", "ctx.decide", "str"), "REPLIED"),
         (("copies/both-agree", "ConsistentCopy.finish_write", "Written", "Found"), "FITTING"),
         (("transactions/crashes", "Client.give_up", "if self.is_running", "if True or self.is_running"), "IndexError"),
+        (("transactions/crashes", "Client.give_up", "ctx.send(self.store, Rollback())", "pass"), "RELEASED"),
+        (("transactions/crashes", "Store.must_wait", "level >=", "level >"), "NO-DIRTY-READ"),
+        (("transactions/crashes", "Client.begin", "not self.sent", "True"), "WHOLE"),
+        (("three-phase-commit/commits", "Participant.restore", "self.undo is None", "True"), "UNDONE"),
     ],
 )
 def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, says):
     assert says in verdict_on(edit(*change)).headline
+
+
+@pytest.mark.parametrize(
+    ("change", "says"),
+    [
+        ((COMMITS, "Participant.refuse_late", "ctx.reply", "str"), "'send No(T1) -> coordinator', and yours do not"),
+        ((COMMITS, "Coordinator.restore", "isinstance(record, Commit)", "True"), "state = State.ABORT"),
+        ((PING, "Caller.conclude", "if self", "if True or self"), "your rules then lead to 'decide "),
+        (("three-phase-commit/commits", "Coordinator.tell", "if self", "if True or self"), "state = State.DONE"),
+    ],
+)
+def test_a_broken_promise_that_no_claim_states_is_not_green(change, says):
+    found = verdict_on(edit(*change))
+    assert found.ruling == "not falsified"
+    assert says in found.details[0]
+
+
+def test_a_decision_that_leaves_before_its_record_is_not_green():
+    story, rule = "three-phase-commit/commits", "Participant.refuse"
+    text = edit(story, rule, "ctx.force", "str").text + "\n    ctx.force(Abort(tx))"
+    assert "another order" in verdict_on(Edit(story, rule, "", text)).details[0]
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("protocol", [name for name, plan in trial_plans.PLANS.items() if plan.proof])
+def test_the_green_edits_are_exactly_the_harmless_ones(protocol):
+    green = (each for each in (*ours(protocol), *mechanical(protocol)) if verdict_on(each).ruling == "proved")
+    assert {f"{each.rule}: {each.what}" for each in green} == set(HARMLESS.get(protocol, ()))
 
 
 def test_the_oracle_tells_a_wrong_edit_from_none():
