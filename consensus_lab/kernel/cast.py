@@ -168,10 +168,11 @@ def protocol_reference(cast: Cast) -> str:
     return quoted(cast.source)
 
 
-def numbered(role: str, letter: str, count: int, least: int = 1) -> tuple[Address, ...]:
+def numbered(role: str, letter: str, count: int, least: int = 1, first: int = 1) -> tuple[Address, ...]:
     """Addresses for `count` nodes of a role: ``p1``, ``p2`` ... Raises ValueError for too few or too many."""
     refuse_unless(least <= count <= MOST, f"{role} must be {least} to {MOST}, not {count}")
-    return tuple(f"{letter}{number}" for number in range(1, count + 1))
+    refuse_unless(0 <= first <= 99, f"first must be 0 to 99, not {first}")
+    return tuple(f"{letter}{number}" for number in range(first, first + count))
 
 
 def non_defaults(maker: Callable[..., Cast], given: Mapping[str, Any]) -> dict[str, Any]:

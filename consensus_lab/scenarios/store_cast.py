@@ -27,12 +27,14 @@ def cast(
     *,
     calls: int = 1,
     reads: bool = False,
+    first: int = 1,
     server: type[Process] | None = None,
     log: type[Process] | None = None,
 ) -> Cast:
     """Stores of the class `server`, each on a log of the class `log`, and clients with so many `calls` each.
 
     With `reads`, only the first request is a write. Raises ValueError for classes or numbers that do not fit.
+    `first` is the number in the address of the first server.
     """
     parameters = non_defaults(cast, locals())
     if server is None or not issubclass(server, OnLog):
@@ -43,7 +45,7 @@ def cast(
     for kind in (rule.kind for rule in server.RULES if rule.kind not in FOR_BOTH):
         name = kind.__name__
         refuse_unless(name not in of_log, f"the store and its log both have a message {name}: rename one of them")
-    names = numbered("servers", "s", servers, least=2)
+    names = numbered("servers", "s", servers, least=2, first=first)
     make_log: type = log
     stores = {name: server(name, names, make_log(name, names)) for name in names}
     alone = Cast(NAME, stores, links=Links.FIFO, parameters=parameters)

@@ -46,14 +46,16 @@ def cast(
     *,
     disks: bool = True,
     punctual: bool = False,
+    first: int = 1,
     server: type[Process] | None = None,
 ) -> Cast:
     """Servers of the class `server`, all willing except the `unwilling`. Raises ValueError.
 
     Without `disks` the promise PREPARED is not judged. `punctual` adds USEFUL, for runs in which nothing is late.
+    `first` is the number in the address of the first server.
     """
     parameters = non_defaults(cast, locals())
-    names = numbered("servers", "s", servers, least=2)
+    names = numbered("servers", "s", servers, least=2, first=first)
     refuse_unless(set(unwilling) <= set(names), f"unwilling must name some of {', '.join(names)}, as in s2+s3")
     refuse_unless(server is not None, "it has no server of its own: name your file or class, as in exercise.py:Server")
     make: Any = server

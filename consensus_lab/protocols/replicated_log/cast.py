@@ -22,6 +22,7 @@ def cast(
     *,
     commands: int = 1,
     compact_every: int = 0,
+    first: int = 1,
     server: type[Process] | None = None,
 ) -> Cast:
     """Servers of the class `server`, by default the library's Multi-Paxos, and clients with so many `commands` each.
@@ -29,9 +30,10 @@ def cast(
     c1 repeats a command until it is confirmed; the other clients try again with a new one. With `compact_every`, s1
     gets `Compact` after every so many entries, s2 after one more, and so on, so that their snapshots differ.
     Raises ValueError for numbers that are not allowed.
+    `first` is the number in the address of the first server.
     """
     parameters = non_defaults(cast, locals())
-    names, users = numbered("servers", "s", servers, least=2), numbered("clients", "c", clients, least=0)
+    names, users = numbered("servers", "s", servers, least=2, first=first), numbered("clients", "c", clients, least=0)
     refuse_unless(clients <= len(LETTERS), f"clients must be 0 to {len(LETTERS)}, not {clients}")
     refuse_unless(0 <= commands <= 100, f"commands must be 0 to 100 for each client, not {commands}")
     refuse_unless(compact_every >= 0, f"compact_every must be 0 (never) or more entries, not {compact_every}")
