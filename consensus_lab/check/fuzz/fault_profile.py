@@ -73,12 +73,19 @@ AMBUSHES = {
     "reset-midway": "a connection breaks between two messages that a server has sent on it in one step",
 }
 """More of them: see `ambushes`."""
-KINDS = MENU | AIMED | AMBUSHES
+PLOTS = {
+    "outage": "a server is cut off in the middle of its work, for minutes or hours",
+    "hand-over": "bare majorities take turns, and servers crash just when they have been synchronised",
+    "rejoin": "a former leader comes back with a longer or conflicting log, and its synchronisation is interrupted",
+    "late-answers": "a leader gets a follower's answers late, and is cut off when it has acted on them",
+}
+"""Whole chains of faults, of which a seed plays at most one: see `plots`."""
+KINDS = MENU | AIMED | AMBUSHES | PLOTS
 """Every kind of fault, with what it does."""
 IS_A = {
     **dict.fromkeys(("cut-writer", "cut-answerer", "cut-announcer", "cut-starter", "hold"), "partition"),
     **dict.fromkeys(("crash-writer", "crash-sender"), "crash"),
-    **dict.fromkeys(AMBUSHES, "partition"),
+    **dict.fromkeys(AMBUSHES | PLOTS, "partition"),
     "crash-voter": "crash",
     "echo": "duplication",
     "reach": "cut",

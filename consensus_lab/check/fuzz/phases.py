@@ -17,13 +17,15 @@ from typing import Any, NamedTuple, cast
 
 from consensus_lab.check.fuzz.ambushes import Ambusher
 from consensus_lab.check.fuzz.events import Event
-from consensus_lab.check.fuzz.fault_profile import CALM
+from consensus_lab.check.fuzz.fault_profile import CALM, PLOTS
 from consensus_lab.check.fuzz.faults import shuffled, start_faults
 from consensus_lab.check.fuzz.nodes import Step
+from consensus_lab.check.fuzz.plots import Plotter
 from consensus_lab.check.fuzz.schedules import Plan, Schedule
 from consensus_lab.check.fuzz.simulation import Ending, Run
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Process, View, Violation
+from consensus_lab.kernel.client import Call, verb_and_arguments
 from consensus_lab.kernel.service import Asked, Service, Waiting, stall
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim.machine import microseconds
@@ -32,6 +34,7 @@ MOST_REQUESTS = 40
 """New requests while there are faults."""
 LAST_REQUESTS = 2
 """New requests after the repair."""
+MOST_DRAWS = 20
 LOOK = 50_000
 """Microseconds between two looks at who waits. Each reads all decisions."""
 IDLE = MICROSECOND
@@ -69,6 +72,10 @@ class Outside(NamedTuple):
     decisions: Sequence[Decision]
     chronicle: Sequence[Decision]
     processes: Mapping[Address, Process]
+
+
+def _is_read(request: object) -> bool:
+    return isinstance(request, Call) and verb_and_arguments(request.operation)[0] in ("get", "read")
 
 
 class Phases:
@@ -125,6 +132,12 @@ class Phases:
 
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
+        if plots := [kind for kind in plan.profile.kinds if kind in PLOTS]:
+            plotter = Plotter(run, plan.often, plots[run.below(len(plots))], self._ask_for)
+            start_faults(run)
+            plotter.play(self.schedule.steps, self.schedule.most_events)
+            plotter.leave()
+            return
         adversary = Ambusher(run, plan.often)
         run.watch = adversary.saw if adversary.kinds else None
         start_faults(run)
@@ -206,10 +219,15 @@ class Phases:
             left -= self._request(busy)
             run.schedule(self._keep_asking, left, 1 + run.below(2 * self.plan.pace))
 
-    def _request(self, busy: Container[Address] = ()) -> bool:
-        """Submit the next request. False if there is none, or if it is for one of the busy nodes."""
+    def _ask_for(self, reads: bool) -> bool:
+        """A read or a write for a plot. Only the service can make requests, so they are drawn until one fits."""
+        busy = {node for node, _ in self._waiting()}.intersection(self.run.cast.clients)
+        return self.run.faulty and any(self._request(busy, reads) for _ in range(MOST_DRAWS))
+
+    def _request(self, busy: Container[Address] = (), reads: bool | None = None) -> bool:
+        """Submit the next request. False if there is none, or if it is for a busy node or not of the wanted kind."""
         asked = self.service.request(self.run.cast, self._number + 1, self.run.below)
-        if not asked or any(to in busy for to, _ in asked):
+        if not asked or any(to in busy or reads not in (None, _is_read(content)) for to, content in asked):
             return False
         self._number += 1
         self._asked += asked

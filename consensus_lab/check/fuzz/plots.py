@@ -1,0 +1,277 @@
+"""Plots: chains of faults in which each waits for the effect of the one before.
+
+The faults of `aimed` and `ambushes` strike independently, so a bug that needs five of them in one order is met once in
+thousands of seeds. A plot fixes the order, and leaves only the servers and the details to chance. It, too, knows no
+message, record or field: it sees who leads, writes and announces something.
+
+A plot is a generator that yields what it waits for. Every wait has a deadline, so a design to which the plot does not
+fit just gets other faults. The plot makes its own requests, and the faults of the run end when it does.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from consensus_lab.check.engine.freeze import freeze_message
+from consensus_lab.check.fuzz.aimed import MOMENT
+from consensus_lab.check.fuzz.ambushes import Ambusher
+from consensus_lab.check.fuzz.events import Delivery, Event, disk_sync
+from consensus_lab.check.fuzz.fault_profile import PLOTS, QUANTILES
+from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled
+from consensus_lab.check.fuzz.nodes import Step
+from consensus_lab.check.fuzz.simulation import Run
+from consensus_lab.kernel import Address
+from consensus_lab.sim import Cut
+from consensus_lab.sim.machine import microseconds
+from consensus_lab.sim.network import Link
+
+HOP, ELECTION, DAY = 0.025, 3.0, 86_400.0
+"""Seconds: for a message and a write, for a change of the leader, and for the longest outage."""
+OUTAGE_EVENTS = 4_000
+"""An outage ends after so many events, unless the schedule has its own `steps`."""
+IDLE_DISK = (microseconds(ELECTION),) * QUANTILES
+
+
+class Wait(NamedTuple):
+    """For at most so many seconds. `until` is asked after every event."""
+
+    seconds: float
+    until: Callable[[], object] = bool
+
+
+Plot = Iterator[Wait]
+
+
+class Plotter(Ambusher):
+    """`ask(reads)` gives a request to an idle client: a write, or a read if the service has any."""
+
+    def __init__(self, run: Run, often: int, kind: str, ask: Callable[[bool], object]) -> None:
+        super().__init__(run, often)
+        self.kind, self.ask = kind, ask
+        self._deeds: Counter[tuple[Address, str]] = Counter()
+        self._announced: set[Hashable] = set()
+        self._writing: set[Address] = set()
+
+    def play(self, steps: int | None, most: int) -> None:
+        """Play the plot, for at most `steps` events if that is given, and else for `most`."""
+        run = self.run
+        plots = dict(zip(PLOTS, (self._outage, self._hand_over, self._rejoin, self._late_answers), strict=True))
+        most = steps or (OUTAGE_EVENTS if self.kind == "outage" else most)
+        run.watch, run.profile = self.saw, replace(run.profile, disk=IDLE_DISK)
+        for seconds, until in plots[self.kind]():
+            run.claims.check()
+            deadline = run.now + microseconds(seconds)
+            while run.events < most and not until():
+                if not run.advance(deadline):
+                    run.now = deadline if run.next_due() else run.now
+                    break
+            if run.events >= most:
+                break
+        self._repair(sorted(run.cuts))
+        for me in run.servers:
+            run.schedule(Run.sync, me, 0)
+
+    def saw(self, me: Address, event: Event, step: Step) -> None:
+        if self.kinds:
+            super().saw(me, event, step)
+        deeds, node = self._deeds, step.after.node
+        if isinstance(event, Delivery):
+            deeds[me, event.sender] += 1
+        if step.written or (step.deeds and step.deeds.records):
+            deeds[me, "writes"] += 1
+        if step.sent:
+            deeds[me, "sends"] += 1
+        if step.decided:
+            values = {freeze_message(each.value) for _, each in step.decided}
+            deeds[me, "announces"] += 1
+            deeds[me, "is first"] += not values <= self._announced
+            self._announced |= values
+        if node is not None and node.held and me not in self._writing:
+            self._writing.add(me)
+            self.run.schedule(self._write, me, 2 * MOMENT)
+
+    def _write(self, run: Run, me: Address) -> None:
+        """A disk writes only the records that the oldest held message waits for.
+
+        The usual disk writes all that it has within 5 ms, and a message takes 10. That hides an acknowledgement which
+        leaves too early: by the time it arrives, it has become true.
+        """
+        self._writing.discard(me)
+        node = run.states[me].node
+        if node is not None and node.held and me not in run.absent:
+            run.take(me, disk_sync(me, node.held[0][0] - node.synced))
+
+    # -- what plots are made of ---------------------------------------------------------------------------------------
+
+    def _next(self, deed: str, nodes: Sequence[Address], times: int = 1, seconds: float = ELECTION) -> Wait:
+        """Until these nodes have done this so many more times. An address stands for getting a message from there."""
+        keys, count = [(me, deed) for me in nodes], self._deeds.__getitem__
+        goal = sum(map(count, keys)) + times
+        return Wait(seconds, lambda: sum(map(count, keys)) >= goal)
+
+    def _leaders(self, group: Sequence[Address]) -> list[Address]:
+        return [me for me in group if (process := self.run.states[me].process) is not None and process.leads]
+
+    def _leader(self, group: Sequence[Address]) -> Address:
+        return (self._leaders(group) or group)[0]
+
+    def _others(self, *these: Address) -> list[Address]:
+        return shuffled([me for me in self.run.servers if me not in these], self.run)
+
+    def _apart(self, group: Sequence[Address]) -> None:
+        self._cut_only(self.kind, group, self._others(*group))
+
+    def _hold(self, links: Sequence[Link]) -> None:
+        self.run.inject(self.kind, Cut, not_cut(self.run, links))
+        self.run.cuts.update(links)
+
+    def _elect(self, group: Sequence[Address]) -> Plot:
+        """Only this group is connected. Reads arrive from the moment at which one of it leads."""
+        self._apart(group)
+        yield Wait(ELECTION, lambda: self._leaders(group))
+        for hops in range(3):
+            self.run.schedule(lambda run, reads: self.ask(reads), True, microseconds(hops * HOP))
+
+    def _commit(self, group: Sequence[Address], entries: int) -> Plot:
+        """It ends at the moment at which one server alone knows that the last entry is committed."""
+        for _ in range(entries):
+            yield Wait(3 * HOP)
+            self.ask(False)
+            yield self._next("is first", group)
+
+    def _propose(self, entries: int) -> Plot:
+        for _ in range(entries):
+            self.ask(False)
+        yield Wait(2 * HOP)
+
+    def _lose_memory(self, servers: Sequence[Address]) -> None:
+        """Those restart that have something to lose, and now and then another."""
+        run = self.run
+        for me in servers:
+            if me in servers_up(run) and (run.states[me].unwritten or not run.below(3)):
+                run.crash_keeping(me, run.below(run.states[me].unwritten) * run.below(2), False, self.kind, MOMENT)
+                run.claims.check()
+
+    # -- the plots ----------------------------------------------------------------------------------------------------
+
+    def _outage(self) -> Plot:
+        """Silence proves nothing, however long it lasts. A server that acts on it at last contradicts the others."""
+        run = self.run
+        if run.cast.clients:
+            yield Wait(ELECTION, lambda: self._leaders(run.servers))
+            yield from self._commit(run.servers, 2)
+            victim = self._leader(run.servers) if run.below(2) else self._others()[0]
+        else:
+            victim = self._others()[0]
+            yield self._next(("sends", "writes")[run.below(2)], [victim], 1 + run.below(2))
+        others = self._others(victim)
+        side = [victim, *others[: run.below(len(others) // 2)]]
+        self._hold([(other, me) for other in others for me in side if other not in side])
+        yield Wait(HOP * run.below(3))  # its last words may still arrive
+        self._apart(side)
+        self._lose_memory(run.servers)
+        for pause in range(1, 300) if run.cast.clients else ():
+            self.ask(pause % 3 == 0)
+            yield Wait(pause / 10)
+        yield Wait(DAY)
+
+    def _hand_over(self) -> Plot:
+        """Bare majorities take turns, so all that was committed must pass through the one server that two share.
+
+        A leader is cut off with entries that nobody else has, and perhaps so is its successor. The first one comes
+        back and commits its entries, but is lost at that very moment. The others must go on with what is on disk.
+        """
+        run, group = self.run, self._majority()
+        for _ in range(3):
+            yield from self._elect(group)
+            yield from self._commit(group, 2)
+            leader = rival = self._leader(group)
+            yield from self._strand(leader, entries := run.below(3))
+            if entries and run.below(3):
+                yield from self._elect(group := self._successors(group, leader))
+                yield Wait(8 * HOP * run.below(2))  # some designs take no entry before their followers are in step
+                yield from self._strand(rival := self._leader(group), 1)
+            if entries:
+                yield from self._elect(group := [leader, *self._others(leader, rival)][: len(group)])
+                yield self._next("is first", group)
+            self._lose_memory(group)
+            group = self._successors(group, leader)
+        yield from self._elect(group)
+        yield from self._commit(group, 2)
+
+    def _rejoin(self) -> Plot:
+        """A former leader comes back with a log that is too long, or in conflict with that of its successor.
+
+        Its messages to itself were late, so it has taken no snapshot, and gets the successor's. The successor is lost
+        in the middle of that synchronisation.
+        """
+        run = self.run
+        yield from self._elect(group := self._majority())
+        old = self._leader(group)
+        self._hold([(old, old)][: run.below(4)])
+        yield from self._commit(group, 3 + run.below(2))
+        yield from self._strand(old, (1, 4)[run.below(2)])
+        self._crash(run, (old, self.kind))
+        heal(run, [(old, old)])
+        yield from self._elect(group := self._successors(group, old))
+        yield from self._commit(group, 2 * run.below(2))
+        yield from self._strand(leader := self._leader(group), run.below(3))
+        self._apart(group := list(dict.fromkeys([leader, *self._others(*group), *group]))[: len(group)])
+        yield self._next("announces", [old]) if run.below(2) else self._next("writes", [old], 1 + run.below(5))
+        self._hold(last := [(leader, old)])
+        yield Wait(0 if run.states[old].unwritten else HOP)  # it crashes in a write, or after its acknowledgement
+        heal(run, last)
+        self._lose_memory(group)
+        yield from self._elect(group := self._successors(group, leader))
+        yield from self._commit(group, 2)
+
+    def _majority(self) -> list[Address]:
+        return self._others()[: len(self.run.servers) // 2 + 1]
+
+    def _strand(self, leader: Address, entries: int) -> Plot:
+        self._apart([leader])
+        yield from self._propose(entries)
+
+    def _successors(self, group: Sequence[Address], leader: Address) -> list[Address]:
+        """A majority without the leader, that shares as few servers with its group as it can."""
+        return sorted(self._others(leader), key=group.__contains__)[: len(group)]
+
+    def _late_answers(self) -> Plot:
+        """A leader acts on old news of a follower, and sends it entries or a snapshot that it is already past.
+
+        Meanwhile only this follower gets the newest entries. If it drops them, they are lost with the leader.
+        """
+        run = self.run
+        yield Wait(ELECTION, lambda: self._leaders(run.servers))
+        yield from self._commit(run.servers, 2)
+        yield Wait(3 * HOP)
+        leader = self._leader(run.servers)
+        late, *rest = others = self._others(leader) or [leader]
+        there, back = (leader, late), (late, leader)
+        has_gap = run.below(3) > 0
+        self._hold([(me, leader) for me in others] + [there] * has_gap)
+        yield from self._propose(2 + run.below(3))
+        self._hold([(leader, me) for me in rest])
+        if has_gap:
+            self._reset(run, (leader, [late], self.kind))
+            heal(run, [there, back])
+            yield Wait(HOP)  # both hear of the broken connection
+        self._hold([back, (late, late)])
+        yield from self._propose(2)
+        for _ in range(1 + run.below(4) // 3):  # its answers arrive one by one
+            heal(run, [back])
+            yield self._next(late, [leader], 1, HOP)
+            self._hold([back])
+        heal(run, [(me, leader) for me in rest])
+        yield Wait(3 * HOP)
+        heal(run, [back])
+        yield self._next("writes", [late], 2 * (1 + run.below(4) // 3), 8 * HOP)
+        self._hold([there])
+        yield Wait(HOP)
+        heal(run, [(late, late)])
+        if run.below(4):
+            yield from self._elect(others)
+            yield from self._commit(others, 2)
