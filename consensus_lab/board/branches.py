@@ -109,7 +109,6 @@ def why_nothing(world: World) -> str:
         return tr("Nothing can happen during the pause of {who}: no other node has a timer or a message.", who=waiting)
     if world.network.flight:
         return tr("Nothing can happen any more: no timer runs, and the messages wait at a cut link.")
-    if world.requests:
-        down = Names(dict.fromkeys(called(node) for node, _ in world.requests))
-        return tr("Nothing can happen any more: no timer runs, and clients wait for a restart of {who}.", who=down)
+    if down := Names(dict.fromkeys(called(node) for node, _ in world.requests if not world.machines[node].up)):
+        return tr("Nothing can happen any more: no timer runs, and a request would need a restart of {who}.", who=down)
     return tr("Nothing can happen any more: no message is on its way, and no timer runs.")

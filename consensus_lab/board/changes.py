@@ -65,7 +65,10 @@ def _has_changed(old: Tree, new: Tree, path: Path) -> bool:
 
 
 def _marked(was: Chip | None, chip: Chip) -> Chip:
-    return chip._replace(new=True) if was is None or was.text != chip.text else chip
+    if was is None or (was.aside and chip.aside and was.aside != chip.aside):
+        return chip._replace(new=True)
+    old, new = (each.text.removesuffix(f" {each.aside}") for each in (was, chip))
+    return chip if old == new else chip._replace(new=True)
 
 
 def _is_missed(chip: Chip) -> bool:

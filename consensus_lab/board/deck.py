@@ -20,6 +20,7 @@ from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.folds import WAVES, Fold
+from consensus_lab.scenarios.further_requests import picker_after
 from consensus_lab.scenarios.polls import Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
@@ -262,7 +263,7 @@ def telling_of(performance: Performance) -> Telling:
         raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
     sound = min((index for index, _ in performance.violations), default=len(performance.trace))
     telling = Telling(story.title, performance.captions, performance.polls, performance.folds, story.board)
-    telling = telling._replace(picker=story.picker())
+    telling = telling._replace(picker=picker_after(performance))
     return telling._replace(highlighted=performance.highlighted, sound=performance.trace[: max(sound, 0)])
 
 

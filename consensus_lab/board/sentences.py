@@ -14,7 +14,7 @@ from consensus_lab.board.rounds import Round, content_of
 from consensus_lab.board.style import Style, facts_of
 from consensus_lab.kernel import CLIENT, Disconnected, Force, View
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.facts import DETAIL, RESULT, ROOM, Arrival, Fact, called, fact, new_decisions, told
+from consensus_lab.kernel.facts import DETAIL, RESULT, ROOM, USUAL, Arrival, Fact, called, fact, new_decisions, told
 from consensus_lab.kernel.picture import Delivery, Event, Names
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
@@ -59,15 +59,18 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
             of_steps += facts_of(style.wording.of_step, arrival) or general
         facts += sorted(of_steps, key=lambda each: each.weight == RESULT)
         facts += facts_of(style.wording.of_results or _decisions, before, after)
-    facts += _of_duplicates(arrivals, steps, max(numbers, default=0))
     facts += _of_old_messages(numbers if one.on_branch else (), steps, before)
+    silent = [*_of_silent_senders(arrivals, before)]
+    if one.on_branch:  # no narration explains it there, so it must not be the first thing to be left out
+        facts, silent = [*facts, *(each._replace(weight=USUAL) for each in silent)], []
+    facts += _of_duplicates(arrivals, steps, max(numbers, default=0))
     facts += _still_writing([step for _, step in shown], after, style)
     lost = [step.choice for _, step in shown if isinstance(step.choice, Drop)]
     losses = [*_of_losses(lost, arrivals, after)]
     needed = [each for each in (*facts, *losses) if each.weight > DETAIL]
     if len(lost) > 1 and told(needed) != told(needed, 2 * ROOM):
         losses = [fact("{count} messages are lost.", count=len(lost))]
-    return told([*facts, *_of_silent_senders(arrivals, before), *losses]) or tr("Time passes.")
+    return told([*facts, *silent, *losses]) or tr("Time passes.")
 
 
 def joined(sentences: Iterable[str]) -> str:
@@ -155,20 +158,31 @@ def _of_silent_senders(arrivals: Sequence[Arrival], before: World) -> Iterator[F
 
 def _of_old_messages(numbers: Sequence[int], steps: Sequence[WorldStep], before: World) -> Iterator[Fact]:
     """Nor does a message tell of the present, if a restart or a timeout has changed its sender's state since."""
+    since: dict[str, set[type | None]] = {}
     for number in numbers:
         choice = steps[number].choice
-        if not isinstance(choice, Deliver) or isinstance(choice.message, Disconnected):
-            continue
-        who, sent = choice.sender, before.network.find(choice.sender, choice.to, choice.message)
-        if sent is None or not before.machines[who].running:
-            continue
-        for earlier, step in pairwise(steps[max(sent.step - 1, 0) : number]):
-            if step.choice.actor == who and any(each.serial == sent.serial for each in earlier.world.network.flight):
-                old, new = (getattr(each.world.processes.get(who), "state", None) for each in (earlier, step))
-                if isinstance(step.choice, Recover):
-                    yield fact("What comes from {senders} was sent before the crash.", DETAIL, senders=who)
-                elif isinstance(step.choice, Fire) and old != new:
-                    yield fact("What comes from {senders} was sent before the timeout.", DETAIL, senders=who)
+        if isinstance(choice, Deliver) and not isinstance(choice.message, Disconnected):
+            since.setdefault(choice.sender, set()).add(_outdated_by(choice, steps, number, before))
+    for who, causes in since.items():
+        if len(causes) > 1:
+            yield fact("Some of what comes from {senders} is out of date.", senders=who)
+        elif Recover in causes:
+            yield fact("What comes from {senders} was sent before the crash.", senders=who)
+        elif Fire in causes:
+            yield fact("What comes from {senders} was sent before the timeout.", senders=who)
+
+
+def _outdated_by(choice: Deliver, steps: Sequence[WorldStep], number: int, before: World) -> type | None:
+    who, sent = choice.sender, before.network.find(choice.sender, choice.to, choice.message)
+    if sent is None or not before.machines[who].running:
+        return None
+    for earlier, step in pairwise(steps[max(sent.step - 1, 0) : number]):
+        if step.choice.actor == who and any(each.serial == sent.serial for each in earlier.world.network.flight):
+            old, new = (each.world.processes.get(who) for each in (earlier, step))
+            differs = any(getattr(old, name, None) != getattr(new, name, None) for name in ("state", "ballot"))
+            if isinstance(step.choice, Recover) or (isinstance(step.choice, Fire) and differs):
+                return type(step.choice)
+    return None
 
 
 def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival], after: World) -> Iterator[Fact]:

@@ -53,6 +53,7 @@ class Chip(NamedTuple):
     joins: bool = False  # equal neighbours in a row of a grid become one bar
     fleeting: bool = False  # it moves on, as a request in a queue does, and is not lost when it vanishes
     new: bool = False  # it was not there in the round before; set for the renderers, not by a protocol
+    aside: str = ""  # a detail with which the text may end; to show or hide it does not make the chip new
 
 
 class Column(NamedTuple):

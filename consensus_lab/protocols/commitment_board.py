@@ -37,6 +37,8 @@ def _row(view: View, me: Address, process: Any, promise: type) -> Iterator[tuple
         yield VOTE, not_on_disk(yes)
     elif state in ("READY", "PRECOMMIT") or any(isinstance(record, promise) for record in view.journal(me)):
         yield VOTE, yes
+    elif any(each.role == "coordinator" and me in _votes(each) for each in view.processes.values()):
+        yield VOTE, Chip(tr("yes, forgotten"), "amber")
     elif state == "ABORT":
         yield VOTE, not_on_disk(no) if waiting else no
     yield DATA, Chip(tr("locked"), "amber", "hollow") if process.lock else Chip(tr("free"), "grey")
@@ -67,6 +69,8 @@ def _of_coordinator(view: View, me: Address, process: Any) -> Chip:
         return Chip("commit", "green") if isinstance(verdict, Commit) else Chip("abort", "red")
     if (state == "WAIT" and not getattr(process, "promises", None)) or (state == "INIT" and _votes(process)):
         return Chip(tr("{count} of {all} yes", count=len(_votes(process)), all=len(process.participants)))
+    if state == "WAIT" and process.promised.proposer != me:
+        return Chip(tr("outbid"), "grey")
     if state == "WAIT" and not process.quorum.reached(process.promises):
         return Chip(tr("candidate"), "amber")
     words = {"WAIT": tr("★ leads"), "PRECOMMIT": "precommit", "RECOVERING": tr("in doubt")}
@@ -84,6 +88,8 @@ def _on_disk(view: View, processes: dict[Address, Any], rows: tuple[Address, ...
     down = [me for me in processes if me not in rows and me not in view.processes]
     if not down:
         return Chip()
+    if (quorum := getattr(processes[down[0]], "quorum", None)) and not quorum.reached(quorum.members - {*down}):
+        return Chip(tr("A majority of the coordinators is down, so no new ballot can succeed."))
     node = called(down[0])
     verdict = next((record for record in view.journal(down[0]) if isinstance(record, Commit | Abort)), None)
     if verdict is None:
@@ -102,6 +108,8 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
     match step.message:
         case Begin(tx):
             yield step.fact("A client asks {who} to commit the transaction {tx}.", tx=tx)
+            if not step.effects:
+                yield step.fact("{who} {who:runs|run} only one transaction here, and {who:ignores|ignore} the request.")
         case m.Yes():
             yield step.fact("{senders} {senders:votes|vote} yes.")
             yield from (*_unaware(step), *too_late(step))
@@ -119,7 +127,7 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
         case m.DecisionRequest():
             yield step.fact("{senders} {senders:asks|ask} {who} for the decision.")
             yield from _unaware(step)
-            if not step.effects:
+            if not step.effects and step.new.state.name not in ("COMMIT", "ABORT", "DONE"):
                 yield step.fact("{who} {who:has|have} no decision to tell.", DETAIL)
     yield from _of_timers(step, m)
 
@@ -148,6 +156,8 @@ def asked_to_vote(step: Arrival, no: type) -> Iterator[Fact]:
 
 def too_late(step: Arrival) -> Iterator[Fact]:
     """Why a message changes nothing."""
+    if step.to not in dict(step.before.decisions):  # its decision may not be on disk yet
+        return
     if _at_first(step) == "COMMIT":
         yield step.fact("{who} {who:has|have} already decided to commit.")
     elif _at_first(step) == "ABORT":
@@ -158,6 +168,13 @@ def _at_first(step: Arrival) -> str:
     """The receiver's state when the round began: the messages of one round count as simultaneous."""
     process: Any = step.before.processes.get(step.to, step.old)
     return str(process.state.name)
+
+
+def overtaken(step: Arrival, *kinds: type) -> Iterator[Fact]:
+    """Only an undecided node sends these kinds, but the board may show its outcome by the time they arrive."""
+    sender: Any = step.before.processes.get(step.sender)
+    if isinstance(step.message, kinds) and sender and sender.state.name in ("COMMIT", "ABORT", "DONE"):
+        yield step.fact("In the meantime, {senders} {senders:has|have} decided.")
 
 
 def _unaware(step: Arrival) -> Iterator[Fact]:

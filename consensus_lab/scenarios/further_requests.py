@@ -15,6 +15,7 @@ from consensus_lab.scenarios.catalogue import NO_REQUESTS, SCENARIOS, settings_o
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
 from consensus_lab.sim import Impossible, Submit, World, WorldStep
+from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.trace_files import portable
 
@@ -71,6 +72,21 @@ def _fresh(world: World, address: Address, number: int, words: Any) -> Iterator[
             choice = read_choice(f"submit {address} {text.format(number=number)}", world, words)
             if isinstance(choice, Submit):
                 yield choice
+
+
+def picker_after(performance: Performance) -> Picker:
+    """The picker of a story's branches. If the script names requests, it leaves out the other ones of the cast."""
+    scenario = performance.scenario
+    script, picker = getattr(scenario.script, "__self__", None), scenario.picker()
+    lines = [beat.text.split(maxsplit=2) for beat in script.beats] if isinstance(script, TextScript) else []
+    named = [(*line[1:], "")[:2] for line in lines if line[:1] == ["submit"]]
+    if named and isinstance(picker, Seeded):
+        picker.unasked = tuple(
+            (to, request)
+            for to, request in scenario.cast.requests
+            if not any(to == node and (not text or means(text, request)) for node, text in named)
+        )
+    return picker
 
 
 def note_on_defaults(performance: Performance) -> str:

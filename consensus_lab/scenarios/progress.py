@@ -49,7 +49,7 @@ def _own_waits(world: World) -> Iterator[Wait]:
             missing = awaited.missing(there)
             if missing != 0:
                 absent = awaited.quorum.members - awaited.heard - there
-                stuck = missing is None and awaited.blocks(there | _on_their_way(world, node))
+                stuck = awaited.blocks((there | _on_their_way(world, node)) - awaited.also_asks)
                 yield Wait(node, awaited, missing, tuple(sorted(absent)), stuck)
 
 
@@ -98,7 +98,7 @@ def reaches(world: World, node: Address, other: Address) -> bool:
 
 def blocked(world: World) -> str:
     """``p1 and p2 wait for the decision of coordinator, which is down``; empty when no node is blocked."""
-    return _without_answers(world, [wait for wait in waits(world) if wait.blocked])
+    return _without_answers(world, [wait for wait in waits(world) if wait.blocked and wait.absent])
 
 
 def held_up(world: World) -> str:

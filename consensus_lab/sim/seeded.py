@@ -44,6 +44,7 @@ class Seeded:
 
     seed: int
     conditions: Conditions = CALM
+    unasked: tuple[tuple[Address, object], ...] = ()  # requests of the cast that it does not submit
 
     def __post_init__(self) -> None:
         self.chance = Chance(self.seed)
@@ -89,7 +90,7 @@ class Seeded:
         """A picker with the same latencies and clocks, under which nothing fails or is repaired by itself."""
         on = self.conditions
         calm = Conditions(on.latency, on.disk, slow=on.slow, clocks=on.clocks)
-        return self if calm == on else Seeded(self.seed, calm)
+        return self if calm == on else Seeded(self.seed, calm, self.unasked)
 
     def agenda(self, world: World) -> list[tuple[int, Choice]]:
         """The messages that can arrive or are lost, and each node's write and first timer, by the time they are due."""
@@ -151,7 +152,7 @@ class Seeded:
 
     def _of_clients(self, world: World) -> Iterator[Event]:
         """The next request to a node that is running."""
-        waiting = ((to, request) for to, request in world.requests if world.machines[to].running)
+        waiting = (each for each in world.requests if world.machines[each[0]].running and each not in self.unasked)
         yield from ((world.now, 0, REQUEST, 0, Submit(to, request)) for to, request in islice(waiting, 1))
 
     def _look_at_all(self, machines: Mapping[Address, Machine]) -> None:

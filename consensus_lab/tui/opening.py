@@ -15,7 +15,7 @@ from consensus_lab.kernel.trace import Record
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import make_cast, scenario_files, words_of
 from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, without_script
-from consensus_lab.scenarios.further_requests import note_on_defaults
+from consensus_lab.scenarios.further_requests import note_on_defaults, picker_after
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
@@ -123,7 +123,7 @@ def of_performance(performance: Performance) -> Session:
     scenario = performance.scenario
     session = Session(
         performance.start,
-        scenario.picker(),
+        picker_after(performance),
         script=iter(performance.trace),
         captions=performance.captions,
         name=scenario.name or scenario.cast.protocol,

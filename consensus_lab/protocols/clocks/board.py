@@ -7,17 +7,9 @@ from typing import Any
 
 from consensus_lab.kernel import View
 from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import (
-    Board,
-    Chip,
-    Column,
-    Grid,
-    Look,
-    remembered,
-    tone_number,
-)
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, remembered, tone_number
 from consensus_lab.language.sentences import tr
-from consensus_lab.protocols.clocks.messages import Deposit, Double, Reached, Stamped
+from consensus_lab.protocols.clocks.messages import Deposit, Double, Reached, Stamped, in_short
 
 
 def logs(view: View) -> Board:
@@ -26,7 +18,7 @@ def logs(view: View) -> Board:
     for me, replica in replicas.items():
         waiting = sorted((each for _, each in replica.met if each not in replica.log), key=lambda each: each.stamp)
         for place, each in enumerate((*replica.log, *waiting), 1):
-            text = f"{_short(each.command)} @{each.time}.{each.origin}"
+            text = f"{in_short(each.command)} @{each.time}.{each.origin}"
             cells[me, place] = _chip(view, text, each, "hollow" if each in waiting else "solid")
     columns = {place: Column(Chip(str(place), "grey")) for place in {1, 2, *(place for _, place in cells)}}
     badges = {me: Chip(tr("balance {amount}", amount=replica.balance)) for me, replica in replicas.items()}
@@ -38,7 +30,7 @@ def times(view: View) -> Board:
     """A command is solid where it was sent, and hollow where it was received."""
     replicas = remembered(view)
     cells = {
-        (me, time): _chip(view, _short(each.command), each, "solid" if each.origin == me else "hollow")
+        (me, time): _chip(view, in_short(each.command), each, "solid" if each.origin == me else "hollow")
         for me, replica in replicas.items()
         for time, each in replica.met
     }
@@ -56,10 +48,6 @@ def _chip(view: View, text: str, stamped: Stamped, look: Look) -> Chip:
     return Chip(text, tone_number(view.cast.addresses.index(stamped.origin) + 1), look, fleeting=True)
 
 
-def _short(command: Deposit | Double) -> str:
-    return f"+{command.amount}" if isinstance(command, Deposit) else "*2"
-
-
 def phase(message: Any) -> str | None:
     """Two commands never share a round."""
     return f"Stamped {message.time}.{message.origin}" if isinstance(message, Stamped) else None
@@ -74,7 +62,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case Stamped(time, origin, command):
             yield step.fact(
                 "{who} {who:receives|receive} the command {command}, which {origin} sent at time {time}.",
-                command=_short(command),
+                command=in_short(command),
                 origin=origin,
                 time=time,
             )

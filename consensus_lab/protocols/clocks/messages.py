@@ -30,9 +30,17 @@ class Stamped:
         """No two commands have the same stamp: if the times are equal, the names decide."""
         return self.time, self.origin
 
+    def on_arrow(self) -> str:
+        return f"Stamped {in_short(self.command)} @{self.time}.{self.origin}"
+
 
 @message
 class Reached:
     """Replica to replica: my clock has reached this time, so all my further commands will have a later one."""
 
     time: int
+
+
+def in_short(command: Deposit | Double) -> str:
+    """A command as the board writes it."""
+    return f"{command.amount:+}" if isinstance(command, Deposit) else "*2"

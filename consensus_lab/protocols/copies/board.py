@@ -64,6 +64,10 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("A client writes {value} at {who}.", value=value)
         case Read():
             yield step.fact("A client reads at {who}.")
+        case OtherOverdue() if step.sends(Put):
+            yield step.fact("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
+        case OtherOverdue():
+            yield step.fact("{who} {who:has|have} waited in vain.")
     yield from _of_copies(step)
 
 
@@ -71,20 +75,22 @@ def _of_copies(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case Put(version) | Have(version) if version.number:
             yield step.fact("{senders} {senders:sends|send} {value} to {who}.", value=version.value)
-            if step.new.version != version:
+            if step.new.version.order > version.order:
                 yield step.fact(
                     "{who} {who:keeps|keep} {value}, whose version is higher.", RESULT, value=step.new.version.value
                 )
+        case Put() | Have() if remembered(step.before)[step.sender].version.number:
+            yield step.fact("{who} {who:gets|get} an old message from {senders}, which had no value then.")
         case Put() | Have():
             yield step.fact("{senders} {senders:has|have} no value to report.")
+        case Kept(version) if not version.number:
+            yield step.fact("{senders} {senders:confirms|confirm} that the message has arrived.")
+        case Kept(version) if getattr(step.old, "writing", version) != version:
+            yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
         case Kept():
             yield step.fact("{senders} {senders:confirms|confirm} the write.")
         case Get():
             yield step.fact("{senders} {senders:asks|ask} {who} for the newest value.")
-        case OtherOverdue() if step.sends(Put):
-            yield step.fact("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
-        case OtherOverdue():
-            yield step.fact("{who} {who:has|have} waited in vain.")
 
 
 def _of_results(before: View, after: View) -> Iterator[Fact]:

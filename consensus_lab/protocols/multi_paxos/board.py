@@ -6,17 +6,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import (
-    Board,
-    Chip,
-    Column,
-    Grid,
-    Look,
-    Names,
-    not_on_disk,
-    remembered,
-    tone_of,
-)
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos.messages import Command, Returned, State, in_short
@@ -40,7 +30,7 @@ def board(view: View) -> Board:
         on_disk = tuple(reversed(view.journal(me)))
         cells |= {(me, slot): chip for slot in slots if (chip := _cell(processes[me], slot, on_disk, mixed)).text}
     columns = {slot: _column(slot, [processes[me] for me in rows]) for slot in slots}
-    badges = {me: _of_server(each) if me in rows else _of_client(view, me, each) for me, each in processes.items()}
+    badges = {me: (_of_server if me in rows else _of_client)(view, me, each) for me, each in processes.items()}
     looks: dict[Look, str] = {"hollow": tr("voted"), "solid": tr("known to be chosen")}
     return Board(
         badges, Grid(rows, columns, cells), _stores(view), tuple(Chip(text, look=look) for look, text in looks.items())
@@ -80,8 +70,8 @@ def _cell(server: Any, slot: int, on_disk: tuple[Any, ...], mixed: set[int]) -> 
         return _command(server.decisions[slot], "solid")
     if vote := server.votes.get(slot):
         chip = _command(vote.command, "hollow")
-        chip = chip if vote in on_disk else not_on_disk(chip)
-        return chip._replace(text=f"{chip.text} {brief(vote.ballot)}") if slot in mixed else chip
+        chip = (chip if vote in on_disk else not_on_disk(chip))._replace(aside=brief(vote.ballot))
+        return chip._replace(text=f"{chip.text} {chip.aside}") if slot in mixed else chip
     return Chip(tr("hole") if slot < _last_slot(server) else "", "amber")
 
 
@@ -89,9 +79,11 @@ def _command(command: Command, look: Look) -> Chip:
     return Chip(in_short(command), tone_of(in_short(command), "teal"), look)
 
 
-def _of_server(server: Any) -> Chip:
+def _of_server(view: View, me: Address, server: Any) -> Chip:
+    """A paused leader does not notice the end of its lease, so its memory is no evidence of one."""
     if server.state is State.LEADING:
-        has_lease = hasattr(server, "holds_lease") and server.holds_lease()
+        is_paused = hasattr(view, "machines") and view.machines[me].paused
+        has_lease = hasattr(server, "holds_lease") and server.holds_lease() and not is_paused
         return Chip(tr("★ lease") if has_lease else tr("★ leads"))
     if server.state is State.PREPARING:
         return Chip(tr("tries {ballot}", ballot=brief(server.ballot)), "amber")

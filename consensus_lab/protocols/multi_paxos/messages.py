@@ -230,6 +230,9 @@ class Confirm:
     ballot: Ballot
     round: int
 
+    def on_arrow(self) -> str:
+        return f"Confirm {brief(self.ballot)}"
+
 
 @message
 class Confirmed:
@@ -239,6 +242,9 @@ class Confirmed:
 
     ballot: Ballot
     round: int
+
+    def on_arrow(self) -> str:
+        return f"Confirmed {brief(self.ballot)}"
 
 
 # -- announced as decisions -------------------------------------------------------------------------------------------

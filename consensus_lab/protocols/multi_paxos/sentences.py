@@ -13,7 +13,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.messages import in_short
-from consensus_lab.protocols.paxos.sentences import refusal
+from consensus_lab.protocols.paxos.sentences import is_outdated, old_promise, refusal
 
 
 def phase(message: Any) -> str | None:
@@ -34,7 +34,9 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:gets|get} a job: {what}.", what=in_short(step.message))
         case m.Request():
             yield step.fact("{senders} {senders:sends|send} {who} the request {what}.", what=in_short(step.message))
-            if step.old.state is not m.State.LEADING:
+            if step.old.state is m.State.PREPARING:
+                yield step.fact("{who} {who:does|do} not lead yet.", DETAIL)
+            elif step.old.state is not m.State.LEADING:
                 yield step.fact("{who} {who:does|do} not lead.", DETAIL)
         case m.Reply(number=number) if step.old.request and step.old.request.number == number:
             result = result_of(step.old.request, step.message)
@@ -49,7 +51,8 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
 
 def result_of(request: m.Request, reply: m.Reply) -> str:
     """Empty for a Put. It returns the old value, which a reader would take for the one that was written."""
-    return "" if isinstance(request.operation, m.Put) else brief(reply.result)
+    result = tr("no value") if reply.result is None else brief(reply.result)
+    return "" if isinstance(request.operation, m.Put) else result
 
 
 def _of_phase_1(step: Arrival) -> Iterator[Fact]:
@@ -58,12 +61,14 @@ def _of_phase_1(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:has|have} heard from no leader for a while.")
             if step.new.ballot != step.old.ballot:
                 yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
+        case m.Prepare(ballot) if is_outdated(step):
+            yield step.fact("{who} {who:gets|get} an old request to promise {ballot}.", ballot=brief(ballot))
         case m.Prepare(ballot, first):
             yield step.fact("{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot))
             if step.sends(m.Promise):
                 yield fact("Ballot {ballot} covers all slots from {slot} on.", DETAIL, ballot=brief(ballot), slot=first)
         case m.Promise(ballot, votes):
-            yield step.fact(
+            yield old_promise(step) or step.fact(
                 "{senders} {senders:promises|promise} {what:ballot|the ballots} {what}.", what=brief(ballot)
             )
             for vote in votes:
@@ -72,10 +77,6 @@ def _of_phase_1(step: Arrival) -> Iterator[Fact]:
                     DETAIL,
                     what=vote.slot,
                 )
-        case m.Nack(_, promised):
-            yield step.fact(
-                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
-            )
 
 
 def _of_phase_2(step: Arrival) -> Iterator[Fact]:
@@ -103,6 +104,8 @@ def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case m.Commit(_, slot) if slot:
             yield step.fact("{senders} {senders:tells|tell} {who} that the log is chosen up to slot {slot}.", slot=slot)
+        case m.HeartbeatDue() if step.sends(m.Accept):
+            yield step.fact("{who} {who:is|are} missing an answer, and {who:asks|ask} again.")
         case m.HeartbeatDue() | m.Commit():
             yield step.fact("{senders} {senders:sends|send} a heartbeat.", DETAIL)
         case m.LeaseEnds() if step.old.holds_lease() and not step.new.holds_lease():
@@ -113,6 +116,8 @@ def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:is|are} no longer bound by a lease, and may promise a new ballot.")
         case m.Confirm():
             yield step.fact("{senders} asks {who} whether {leader} still leads.", leader=step.sender)
+        case m.Confirmed() if is_outdated(step):
+            yield step.fact("{who} {who:gets|get} an outdated confirmation from {senders}.")
         case m.Confirmed():
             yield step.fact("{senders} {senders:confirms|confirm} that {leader} still leads.", leader=step.to)
 

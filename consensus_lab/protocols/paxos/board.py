@@ -12,7 +12,7 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.protocols.paxos import ledger
-from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Round, State
+from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Prepare, Round, State
 from consensus_lab.protocols.paxos.sentences import WORDING, phase, say
 
 __all__ = ["WORDING", "board", "phase", "say"]
@@ -89,9 +89,11 @@ def _meeting(view: View, chosen: set[Ballot]) -> Chip:
         return Chip()
     ballot = max(chosen & {*earlier} or earlier)
     ballots = {"new": brief(proposer.ballot), "old": brief(ballot)}
-    if both := Names(sorted(_voters(view, ballot) & set(proposer.promises))):
+    voters = _voters(view, ballot)
+    if counted_too := voters & set(proposer.promises):
+        both = Names(sorted(counted_too | {me for me in voters if Prepare(proposer.ballot) in view.journal(me)}))
         return Chip(
             tr("{both} voted in {old} and promised {new}, so the two ballots overlap.", both=both, **ballots), "amber"
         )
-    apart = tr("No promise for {new} came from a voter in {old}: the quorums do not meet.", **ballots)
+    apart = tr("{new} counted no promise from a voter in {old}: the quorums do not meet.", **ballots)
     return Chip(apart, "amber") if ballot in chosen else Chip()

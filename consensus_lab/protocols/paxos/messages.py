@@ -10,6 +10,8 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.kernel.display import brief, message_text
+from consensus_lab.language.sentences import tr
 
 
 class Ballot(NamedTuple):
@@ -38,6 +40,13 @@ class State(Enum):
     PREPARING = "preparing"  # phase 1: it asks for promises
     PROPOSING = "proposing"  # phase 2: it asks for votes
     DONE = "done"  # it knows the chosen value
+
+
+def _label(sent: Any) -> str:
+    """For the board. In Paxos Commit the value is the set of participants that have voted yes."""
+    if not isinstance(value := getattr(getattr(sent, "accepted", sent), "value", None), frozenset):
+        return message_text(sent)
+    return f"{type(sent).__name__} ({tr('yes')}: {' '.join(sorted(value)) or tr('nobody')})"
 
 
 # -- the client and its answer ----------------------------------------------------------------------------------------
@@ -82,6 +91,7 @@ class Accept:
 
     ballot: Ballot
     value: Any
+    on_arrow = _label
 
 
 @message
@@ -93,6 +103,7 @@ class Promise:
 
     ballot: Ballot
     accepted: Accept | None
+    on_arrow = _label
 
 
 @message
@@ -105,6 +116,9 @@ class Nack:
     ballot: Ballot
     promised: Ballot
 
+    def on_arrow(self) -> str:
+        return f"Nack {brief(self.ballot)} ({tr('promised')} {brief(self.promised)})"
+
 
 # -- phase 2 and learning ---------------------------------------------------------------------------------------------
 
@@ -115,6 +129,7 @@ class Accepted:
 
     ballot: Ballot
     value: Any
+    on_arrow = _label
 
 
 @message

@@ -35,10 +35,10 @@ def _of_proposers(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
         case m.Promise():
             yield from _promised(step)
-        case m.Nack(_, promised):
-            yield step.fact(
-                "{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=brief(promised)
-            )
+        case m.Nack():
+            yield from refusal(step)
+            if step.new.ballot != step.old.ballot:
+                yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
         case m.Overdue() if step.new.ballot != step.old.ballot:
             yield step.fact("{who} has waited too long, and begins ballot {ballot}.", ballot=brief(step.new.ballot))
 
@@ -46,7 +46,7 @@ def _of_proposers(step: Arrival) -> Iterator[Fact]:
 def _promised(step: Arrival) -> Iterator[Fact]:
     """The ballot of a reported vote is named, because it decides between two values."""
     ballot, vote = step.message.ballot, step.message.accepted
-    yield step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
+    yield old_promise(step) or step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
     if vote:
         yield step.fact(
             "{senders} {senders:reports|report} {value} from ballot {ballot}.",
@@ -59,6 +59,21 @@ def _promised(step: Arrival) -> Iterator[Fact]:
         yield step.fact("Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(proposal.message.value))
     if step.old.state is m.State.PREPARING and step.new.state is m.State.IDLE:
         yield step.fact("No vote is reported, so {who} {who:has|have} nothing to propose.", RESULT)
+
+
+def is_outdated(step: Arrival) -> bool:
+    """Whether the sender has promised a higher ballot since it sent this message."""
+    return bool(step.message.ballot < getattr(step.before.processes.get(step.sender), "promised", m.BOTTOM))
+
+
+def old_promise(step: Arrival) -> Fact | None:
+    """A promise is told when it arrives. If a higher one has followed it, the present tense would break that one."""
+    ballot = brief(step.message.ballot)
+    if not is_outdated(step):
+        return None
+    if step.sender == step.to:
+        return step.fact("{who} gets its own earlier promise for {ballot}.", DETAIL, ballot=ballot)
+    return step.fact("{who} gets the earlier {senders:promise|promises} of {senders} for {ballot}.", ballot=ballot)
 
 
 def _of_acceptors(step: Arrival) -> Iterator[Fact]:
@@ -85,8 +100,13 @@ def _of_acceptors(step: Arrival) -> Iterator[Fact]:
 
 
 def refusal(step: Arrival) -> Iterator[Fact]:
-    """Why an acceptor refuses, if it does."""
-    if step.refusal:
+    """Why an acceptor refuses, if it does, or has refused, if its Nack arrives."""
+    if isinstance(step.message, m.Nack):
+        higher = brief(step.message.promised)
+        yield step.fact("{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=higher)
+    elif step.refusal and step.old.promised == getattr(step.message, "ballot", None):
+        yield step.fact("{who} {who:does|do} not promise the same ballot twice.")
+    elif step.refusal:
         yield step.fact(
             "{who} {who:has|have} already promised {ballot}, and {who:refuses|refuse}.", ballot=brief(step.old.promised)
         )
@@ -118,6 +138,8 @@ def _chosen_at(view: View, node: str) -> Any:
 
 def newly_chosen(before: Sequence[Any], after: Sequence[Any]) -> Iterator[Fact]:
     """Compares the proposals that are chosen before and after a round."""
+    for value in (vote.value for vote in before if all(vote.value != each.value for each in after)):
+        yield fact("The disks no longer show that {value} was chosen.", RESULT, value=brief(value))
     for value in (vote.value for vote in after if vote not in before):
         if any(vote.value == value for vote in before):
             yield fact("Now {value} is chosen once more.", RESULT, value=brief(value))

@@ -39,7 +39,7 @@ def _belief(result: object) -> Chip:
 
 
 def _of_step(step: Arrival) -> Iterator[Fact]:
-    has_concluded = bool(new_decisions(step.before, step.after))
+    has_concluded = any(result.seat == step.message.seat for _, result in new_decisions(step.before, step.after))
     match step.message:
         case Book(seat):
             yield fact("A client asks the caller for seat {seat}.", seat=seat)
@@ -56,7 +56,12 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case Refused() if has_concluded:
             yield fact("The server's refusal arrives.")
         case Done() | Refused():
-            yield fact("An answer arrives when the caller is no longer waiting.")
+            yield fact(
+                "The answer for {seat} arrives when the caller is waiting for another seat."
+                if step.old.waiting_for
+                else "An answer arrives when the caller is no longer waiting.",
+                seat=step.message.seat,
+            )
         case AnswerOverdue():
             yield step.fact("{who} {who:has|have} waited in vain.")
 

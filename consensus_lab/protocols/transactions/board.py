@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Disconnected, View
-from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact, new_decisions
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.transactions.client import Client
@@ -61,7 +61,7 @@ def _as_sum(balances: Balances) -> str:
 
 
 def _badge(client: Client, waits: bool) -> Chip:
-    if waits:
+    if waits and client.is_running:  # the store may not know yet that the client has given up
         return Chip(tr("waits"), "amber")
     ends = {"committed": tr("committed"), "failed": tr("failed"), "unknown": tr("unknown")}
     return Chip(ends.get(client.outcome, ""), "green" if client.outcome == "committed" else "grey")
@@ -76,10 +76,16 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case Transact() if step.effects:
             yield step.fact("{who} {who:begins|begin} a transaction.")
+        case Transact():
+            yield step.fact("{who} {who:runs|run} only one transaction here, and {who:ignores|ignore} the request.")
+        case Found() | Done() if not step.old.is_running:
+            yield step.fact("The store answers, but {who} {who:is|are} no longer waiting.")
         case Found(balances):
             yield step.fact("{who} {who:gets|get} {found}.", found=_listed(balances))
         case Done():
             yield step.fact("The store answers {who}.")
+        case Disconnected() if "store" not in (step.sender, step.to):
+            yield step.fact("{who} {who:needs|need} no connection to {senders}.", DETAIL)
         case Overdue():
             yield step.fact("{who} {who:has|have} waited in vain.")
     yield from _of_store(step)
@@ -107,10 +113,12 @@ def _of_store(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:asks|ask} the store to roll back whatever is not committed.")
         case Disconnected() if step.to == "store":
             yield step.fact(
-                "The store has lost its connection to {senders}, and drops the drafts and locks of {senders}."
+                "The store has lost its connection to {senders}, and drops any drafts and locks of {senders}."
             )
     if waits:
         yield step.fact("{senders} must wait for a lock.")
+    for who in (answer.to for answer in step.sends(Found, Done) if answer.to != step.sender):
+        yield fact("The store now runs the waiting statement of {who}.", who=who)
 
 
 def _listed(balances: Balances) -> str:

@@ -29,6 +29,9 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:asks|ask} {who} for the votes.")
         case m.Promise():
             yield step.fact("{senders} {senders:reports|report} the known votes to {who}.")
+            for proposal in step.sends(m.Accept):
+                for node in sorted(step.new.participants - proposal.message.value):
+                    yield step.fact("The first majority knows no yes from {what}, which counts as no.", what=node)
         case m.Accept():
             yield step.fact("{senders} {senders:asks|ask} {who} to accept the reported votes.")
         case m.Accepted():
@@ -37,6 +40,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         yield step.fact("{who} {who:begins|begin} a new ballot.")
     if isinstance(step.message, m.Prepare | m.Accept):
         yield from refusal(step)
+    yield from commitment_board.overtaken(step, m.VoteRequest, m.Yes, m.DecisionRequest, m.Prepare)
 
 
 WORDING = Wording(_of_step, commitment_board.of_results, commitment_board.of_record)

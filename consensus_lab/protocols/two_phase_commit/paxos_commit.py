@@ -50,6 +50,14 @@ class PaxosCommitCoordinator(Acceptor, Coordinator):
     promises: dict[Address, Accept | None] = field(default_factory=dict)
     told: frozenset[tuple[Address, Accepted]] = frozenset()  # which coordinator has accepted what
 
+    def waits_for(self) -> Iterator[Awaited]:
+        """No timeout lets it decide without a quorum. Only a participant's no does."""
+        if self.promised == BOTTOM and not self.accepted:
+            yield from super().waits_for()
+        elif self.state in (State.INIT, State.WAIT):
+            heard = frozenset(acceptor for acceptor, vote in self.told if vote.ballot >= self.promised)
+            yield Awaited("acknowledgements", self.quorum, heard, also_asks=self.participants)
+
     # -- ballot 0: everyone proposes its own vote ----------------------------------------------------------------------
 
     def request_votes(self, begin: Begin, ctx: Context) -> None:
@@ -146,7 +154,7 @@ class PaxosCommitParticipant(Participant):
     backups: frozenset[Address] = field(kw_only=True)  # the other coordinators
 
     def waits_for(self) -> Iterator[Awaited]:
-        return (awaited._replace(also_asks=self.backups) for awaited in super().waits_for())
+        return (awaited._replace(also_asks=self.backups | {self.coordinator}) for awaited in super().waits_for())
 
     def prepare(self, tx: str, ctx: Context) -> None:
         """Vote yes, and tell the other coordinators, too."""

@@ -7,16 +7,7 @@ from typing import Any
 
 from consensus_lab.kernel import View
 from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording
-from consensus_lab.kernel.picture import (
-    Board,
-    Chip,
-    Column,
-    Grid,
-    not_on_disk,
-    remembered,
-    tone_of,
-    unwritten,
-)
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of, unwritten
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.protocols.paxos.sentences import newly_chosen
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
@@ -31,13 +22,14 @@ def board(view: View) -> Board:
     cells = {
         (me, vote.ballot): Chip(vote.value, tone_of(vote.value), "solid" if vote in won else "hollow")
         for me in rows
-        for vote in view.journal(me)
+        for vote in sorted(view.journal(me), key=won.__contains__)
     }
     proposers = {me: process for me, process in processes.items() if isinstance(process, Proposer)}
     has_ballots = isinstance(processes[rows[0]], AcceptsHigher)
     columns = {}
     for me, proposer in proposers.items():
-        votes = sum(ballot == proposer.ballot for _, ballot in cells)
+        values = [chip.text for (_, ballot), chip in cells.items() if ballot == proposer.ballot]
+        votes = max(map(values.count, values), default=0)  # after a restart, a proposer may try another value
         foot = Chip(counted(votes, "vote") if votes else "", "grey")
         is_won = any(vote.ballot == proposer.ballot for vote in won)
         head = Chip(f"{proposer.ballot}.{me}" if has_ballots else me)
@@ -68,7 +60,9 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:accepts|accept} {value}.", value=value)
         case Accept(_, value):
             yield step.fact("{who} {who:refuses|refuse} {value}.", value=value)
-        case Accepted(Accept(_, value)) if step.old.proposal:
+        case Accepted(proposal) if proposal == step.old.proposal and step.sender in step.old.voters:
+            yield step.fact("{who} {who:does|do} not count a vote twice.")
+        case Accepted(Accept(_, value) as proposal) if proposal == step.old.proposal:
             yield step.fact("{who} {who:counts|count} the {senders:vote|votes} of {senders} for {value}.", value=value)
             if step.new.has_won and not step.old.has_won:
                 yield step.fact("{who} {who:learns|learn} that {value} is chosen.", RESULT, value=value)

@@ -228,4 +228,7 @@ def _one_more(world: World, steps: Sequence[WorldStep]) -> Experiment:
             add = add._replace(refusal=tr("{node} would have asked a further proposer by now.", node=learner), keep=at)
             break
     note = "" if asked else tr("{node} is there, and waits for a request.", node=", ".join(new))
+    if word == "proposers" and asked:
+        said = '{node} keeps this value. To propose your own instead, go back and send it to "{node} (new)".'
+        note = tr(said, node=new[0])
     return add._replace(parameters=tuple(more.items()), choices=tuple(asked), note=note)

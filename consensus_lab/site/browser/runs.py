@@ -51,6 +51,8 @@ class Run:
         self.deck.extend(steps)
         self.taken += taken
         routine = {number for one in self.deck.rounds[first:] for number in one.routine if number}
+        if self.deck.picker.unasked:  # the picker that repeats a link would submit these
+            routine = set()
         for number, step in enumerate(self.steps[len(self.taken) :], len(self.taken)):
             pick = number in routine and next_pick(self.steps[number - 1].world, self.deck.picker)
             self.taken.append(None if pick == (step.choice, step.now) else written(step))

@@ -108,8 +108,9 @@ class Proof:
         how = self.go_on(deck)
         self.counts[how] += 1
         end = deck.world(deck.last)
-        if how == "came to rest" and (end.moves() or not why_nothing(end)):
-            yield f"rest: {end.moves()[0]} can still happen"
+        moves = [each for each in end.moves() if (each.actor, getattr(each, "request", 0)) not in deck.picker.unasked]
+        if how == "came to rest" and (moves or not why_nothing(end)):
+            yield f"rest: {moves[0]} can still happen"
         idle = "".join(".i"[one.opener == "idle"] for one in deck.rounds[first:])
         if "i" * IDLE + "." in idle:
             yield f"shortcut: something happens after {IDLE} idle rounds"

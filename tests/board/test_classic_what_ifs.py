@@ -1,0 +1,76 @@
+"""The boards from copies to Multi-Paxos after late messages, lost disks and several faults."""
+
+import pytest
+
+from consensus_lab.board.changes import with_changes
+from consensus_lab.kernel.picture import Board, Chip, Column, Grid
+from consensus_lab.sim import Submit
+from tests.board.test_after_faults import badges, free, labels, scenes
+from tests.board.what_if.test_branches import branch
+
+
+def said(deck):
+    return " ".join(map(deck.sentence, range(deck.last + 1)))
+
+
+def cells(deck):
+    return [chip.text for chip in deck.scene(deck.last).board.body.cells.values()]
+
+
+@pytest.mark.parametrize(("ballot", "is_new"), [("1.s1", False), ("2.s3", True)])
+def test_a_vote_that_only_gains_its_label_is_not_new(ballot, is_new):
+    chips = Chip("x+1", aside="1.s1"), Chip(f"x+1 {ballot}", aside=ballot)
+    old, new = (Board({}, Grid(("s1",), {1: Column()}, {("s1", 1): chip})) for chip in chips)
+    assert with_changes(old, new).body.cells["s1", 1].new is is_new
+
+
+@pytest.mark.parametrize(("story", "count"), [("copies/both-agree", 2), ("transactions/commits", 1)])
+def test_a_branch_makes_only_the_requests_that_its_story_names(story, count):
+    assert sum(isinstance(step.choice, Submit) for step in branch(story, 1, rounds=12).steps) == count
+
+
+@pytest.mark.parametrize(
+    ("faults", "blocked"),
+    [(["crash coordinator"], 0), (["crash coordinator", "crash b1"], 2), (["crash b1", "crash b2"], 2)],
+)
+def test_paxos_commit_blocks_without_a_majority(faults, blocked):
+    deck = free("two-phase-commit", 2, *faults, 6, variant="paxos-commit")
+    assert cells(deck).count("blocked") == blocked
+    assert any("blocked" in str(scene.board.body.cells) for scene in scenes(deck)) == bool(blocked)
+
+
+def test_the_overlap_names_every_acceptor_that_voted_and_promised():
+    notes = [scene.board.note.text for scene in scenes(free("paxos", 18))]
+    assert any(note.startswith("a1, a2 and a3 voted") for note in notes)
+
+
+def test_labels_explain_their_fields():
+    assert "Stamped +50 @1.r1" in labels(free("clocks", 4))
+    assert "Accepted (yes: p1 p2)" in labels(free("two-phase-commit", 5, variant="paxos-commit"))
+
+
+def test_a_client_that_has_given_up_does_not_wait():
+    assert badges(free("transactions", 5, "pause store", 2))["t1"] == "failed"
+
+
+def test_a_paused_leader_is_not_shown_with_a_lease():
+    assert badges(free("multi-paxos", 9, "pause s1", 6, reads="lease"))["s1"] == "‖ ★ leads"
+
+
+def test_a_counted_yes_does_not_become_a_no_with_a_lost_disk():
+    assert "yes, forgotten" in cells(free("two-phase-commit", 3, "crash p1", "wipe p1", "recover p1"))
+
+
+@pytest.mark.parametrize(
+    ("name", "script", "words"),
+    [
+        ("paxos", [1, "partition a2 | a1 a3 p1 p2 l1", 5], "p1 gets the earlier promises"),
+        ("paxos", [10, "crash a1", "wipe a1", "crash a2", "wipe a2"], "no longer show that blue was chosen"),
+        ("voting", [2, "duplicate p1 -> a2 Accept", 4], "not count a vote twice"),
+        ("copies", [3, "pause right", 2, "resume right", 6], "ignores a late answer"),
+        ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "In the meantime, the coordinator has decided"),
+        ("transactions", [12], "runs the waiting statement of t1"),
+    ],
+)
+def test_what_is_late_repeated_or_forgotten_is_told_so(name, script, words):
+    assert words in said(free(name, *script))
