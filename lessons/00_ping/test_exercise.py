@@ -39,7 +39,7 @@ class TestWaitingCaller:
     """The timer fires, and no answer has arrived."""
 
     @points(1, rubric="safety")
-    def test_it_does_not_report_failure_when_the_answer_is_lost(self, exercise):
+    def test_the_outcome_is_true_when_the_reply_is_lost(self, exercise):
         story = """
             submit caller Book
             deliver caller -> server Request
@@ -51,7 +51,7 @@ class TestWaitingCaller:
         script(cast(caller=exercise.WaitingCaller), story)
 
     @points(1, rubric="safety")
-    def test_it_does_not_report_success_when_the_request_is_lost(self, exercise):
+    def test_the_outcome_is_true_when_the_request_is_lost(self, exercise):
         story = """
             submit caller Book
             drop caller -> server Request
@@ -62,7 +62,7 @@ class TestWaitingCaller:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """For any seat it reports Unknown, once"""
+        """For any seat it reports one true outcome"""
         keeps(exercise.WaitingCaller, promises.reports_unknown)
         storm(cast(caller=exercise.WaitingCaller))
 

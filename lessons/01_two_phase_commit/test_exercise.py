@@ -174,7 +174,7 @@ class TestDoubtfulParticipant:
     """A participant voted yes, and hears nothing. What may it do?"""
 
     @points(1, rubric="safety")
-    def test_it_never_aborts_alone_after_a_yes(self, exercise):
+    def test_it_agrees_with_a_coordinator_that_commits(self, exercise):
         story = """
             submit coordinator Begin
             run until coordinator decided Commit(T1)
@@ -186,7 +186,7 @@ class TestDoubtfulParticipant:
         script(cast(2, participant=exercise.DoubtfulParticipant), story)
 
     @points(1, rubric="safety")
-    def test_it_never_commits_alone_after_a_yes(self, exercise):
+    def test_it_agrees_with_a_coordinator_that_aborts(self, exercise):
         story = """
             submit coordinator Begin
             deliver coordinator -> p1 VoteRequest
@@ -200,7 +200,7 @@ class TestDoubtfulParticipant:
         script(cast(2, participant=exercise.DoubtfulParticipant, unwilling=["p2"]), story)
 
     @points(1, rubric="progress")
-    def test_it_asks_until_a_node_answers(self, exercise):
+    def test_it_learns_the_outcome_although_messages_are_lost(self, exercise):
         story = """
             submit coordinator Begin
             deliver coordinator -> p1 VoteRequest
@@ -216,7 +216,7 @@ class TestDoubtfulParticipant:
         script(cast(1, participant=exercise.DoubtfulParticipant), story)
 
     @points(1, rubric="progress")
-    def test_it_asks_at_once_after_a_crash(self, exercise):
+    def test_it_loses_no_time_after_a_crash(self, exercise):
         story = """
             submit coordinator Begin
             deliver coordinator -> p1 VoteRequest
@@ -232,7 +232,7 @@ class TestDoubtfulParticipant:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """However long it waits, it only asks"""
+        """However long it waits, it keeps its promise"""
         keeps(exercise.DoubtfulParticipant, promises.keeps_asking)
         with_random_faults(participant=exercise.DoubtfulParticipant)
 
@@ -270,7 +270,7 @@ class TestRecoveringCoordinator:
         script(cast(2, coordinator=exercise.RecoveringCoordinator), story)
 
     @points(1, rubric="progress")
-    def test_it_repeats_the_verdict_until_all_have_acknowledged(self, exercise):
+    def test_a_lost_message_leaves_nobody_waiting(self, exercise):
         story = """
             submit coordinator Begin
             run until coordinator decided Commit(T1)
@@ -291,7 +291,7 @@ class TestRecoveringCoordinator:
         script(cast(2, coordinator=exercise.RecoveringCoordinator), story)
 
     @points(1, rubric="progress")
-    def test_it_also_repeats_an_abort(self, exercise):
+    def test_it_works_for_either_decision(self, exercise):
         story = """
             submit coordinator Begin
             deliver coordinator -> p1 VoteRequest
@@ -354,7 +354,7 @@ class TestHelpfulParticipant:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """Whoever asks hears Abort, and no yes follows"""
+        """Whoever asks gets a decision that stands"""
         keeps(exercise.HelpfulParticipant, promises.aborts_for_good)
         with_random_faults(variant="cooperative", participant=exercise.HelpfulParticipant)
 

@@ -162,7 +162,7 @@ class TestUncertainParticipant:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """With any participants it aborts at once, and for good"""
+        """With any participants it decides safely, and for good"""
         keeps(exercise.UncertainParticipant, promises.aborts_when_uncertain)
         in_crashes_only(participant=exercise.UncertainParticipant)
 
@@ -241,7 +241,7 @@ class TestReturningParticipant:
         script(cast(2, participant=exercise.ReturningParticipant), story)
 
     @points(1, rubric="progress")
-    def test_if_its_question_is_lost_it_asks_again(self, exercise):
+    def test_a_lost_message_does_not_block_it(self, exercise):
         story = f"""
             {PRECOMMIT_SENT}
             crash p1
@@ -259,7 +259,7 @@ class TestReturningParticipant:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """After any crash it asks all others, and decides nothing alone"""
+        """After any crash it ends up agreeing with the others"""
         keeps(exercise.ReturningParticipant, promises.only_asks_after_a_crash)
         in_crashes_only(participant=exercise.ReturningParticipant)
 

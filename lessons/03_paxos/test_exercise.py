@@ -210,7 +210,7 @@ class TestListeningProposer:
         script(cast(1, proposer=exercise.ListeningProposer), story)
 
     @points(1, rubric="safety")
-    def test_it_proposes_the_value_of_a_reported_vote(self, exercise):
+    def test_one_vote_is_reported(self, exercise):
         story = f"""
             {RED_THEN_P2}
             expect p2.chosen = red          # although its client wants blue
@@ -224,7 +224,7 @@ class TestListeningProposer:
         ids=["it is told last", "it is told first"],
     )
     def test_it_proposes_the_value_of_the_highest_vote(self, exercise, values, heard):
-        """P2c: of two reported votes, it proposes the value of the one in the higher ballot"""
+        """P2c holds when two different votes are reported"""
         story = f"""
             {ONE_VOTE_FOR_THE_FIRST}
             run until l1 decided {values[1]}      # a2 and a3 in ballot 1.p2
@@ -246,7 +246,7 @@ class TestListeningProposer:
         script(cast(values=values, proposer=exercise.ListeningProposer), story)
 
     @points(1, rubric="safety")
-    def test_one_vote_in_a_higher_ballot_counts_more_than_two_in_a_lower_one(self, exercise):
+    def test_the_reported_votes_are_split_two_to_one(self, exercise):
         script(cast(acceptors=5, proposer=exercise.ListeningProposer), TWO_OLD_VOTES_AND_A_NEW_ONE)
 
     @points(1, rubric="safety")
@@ -286,7 +286,7 @@ class TestCountingLearner:
         script(cast(1, learner=exercise.CountingLearner), story)
 
     @points(1, rubric="safety")
-    def test_votes_in_different_ballots_are_not_counted_together(self, exercise):
+    def test_two_acceptors_vote_for_one_value_in_different_ballots(self, exercise):
         story = """
             submit p1 Propose
             run until p1.state = PROPOSING
@@ -326,7 +326,7 @@ class TestRestartedProposer:
         script(cast(1, proposer=exercise.RestartedProposer), story)
 
     @points(1, rubric="durability")
-    def test_no_ballot_is_sent_before_it_is_on_disk(self, exercise):
+    def test_a_crash_cannot_make_it_forget_a_ballot_that_it_sent(self, exercise):
         story = """
             submit p1 Propose
             pause p1                        # its disk writes nothing

@@ -90,7 +90,7 @@ class TestRecoveringLeader:
         "promises_arrive", [RED_FIRST, BLUE_FIRST], ids=["the lower vote first", "the higher vote first"]
     )
     def test_it_proposes_the_command_of_the_highest_vote(self, exercise, promises_arrive):
-        """P2c in each slot: it proposes the command of the highest reported vote"""
+        """P2c holds in a slot with two different votes"""
         story = f"""
             {RED_IN_S3_AND_BLUE_CHOSEN}
             {promises_arrive}
@@ -101,7 +101,7 @@ class TestRecoveringLeader:
         script(cast(wishes=(), server=exercise.RecoveringLeader), story)
 
     @points(1, rubric="safety")
-    def test_one_vote_in_a_higher_ballot_counts_more_than_two_in_a_lower_one(self, exercise):
+    def test_the_reported_votes_are_split_two_to_one(self, exercise):
         script(cast(5, wishes=(), server=exercise.RecoveringLeader), THE_NEXT_LEADER_HEARS_OF_BOTH)
 
     @points(1, rubric="safety")
@@ -121,7 +121,7 @@ class TestLearningReplica:
     """The leader says up to which slot the log is chosen. Which of your votes may you rely on?"""
 
     @points(1, rubric="progress")
-    def test_it_applies_a_committed_slot_if_it_voted_in_this_ballot(self, exercise):
+    def test_it_applies_a_slot_whose_command_it_can_be_sure_of(self, exercise):
         story = f"""
             {RED_IS_PROPOSED}
             run until s1.applied = 1
@@ -132,7 +132,7 @@ class TestLearningReplica:
         script(cast(wishes=(), server=exercise.LearningReplica), story)
 
     @points(1, rubric="safety")
-    def test_it_does_not_rely_on_a_vote_in_an_older_ballot(self, exercise):
+    def test_it_applies_no_wrong_command_after_a_change_of_leader(self, exercise):
         story = f"""
             {LED_BY_S1}
             partition s1 c1 | s2 s3 c2

@@ -202,7 +202,7 @@ class TestComparingPeer:
 
     @points(1, rubric="safety")
     def test_a_later_round_begins_with_its_own_vote(self, exercise):
-        """in a later round it does not repeat its last vote, because that server may be down"""
+        """a new round begins while its last candidate is down"""
         story = """
             deliver n5 -> n1 Notification  # in round 1 n1 votes for n5, and hears of no other vote
             expect n1.candidate = n5

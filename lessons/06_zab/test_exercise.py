@@ -90,7 +90,7 @@ class TestNumberingLeader:
         script(calm(logs=("4.2", "4.3", "3.2"), accepted=("4", "4", "5"), peer=exercise.NumberingLeader), story)
 
     @points(2, rubric="safety")
-    def test_the_epoch_is_later_than_all_reported_epochs(self, exercise):
+    def test_servers_report_different_epochs(self, exercise):
         story = """
             run until n3.epoch_chosen = True
             expect n3.epoch = 6
@@ -110,7 +110,7 @@ class TestLoggingFollower:
     """Your leader proposes a transaction. What do you do, and in which order?"""
 
     @points(1, rubric="progress")
-    def test_a_proposal_is_logged_and_acknowledged_and_then_committed(self, exercise):
+    def test_a_proposal_gets_committed_when_nothing_fails(self, exercise):
         story = f"""
             run for 3 s
             crash n2
@@ -122,7 +122,7 @@ class TestLoggingFollower:
         script(calm(peer=exercise.LoggingFollower), story)
 
     @points(2, rubric="safety")
-    def test_no_ack_is_sent_before_the_record_is_on_disk(self, exercise):
+    def test_the_leader_can_rely_on_every_acknowledgement(self, exercise):
         story = f"""
             {N1_IS_SENT_ONE}
             pause n1                          # it writes nothing to disk
@@ -132,7 +132,7 @@ class TestLoggingFollower:
         script(calm(peer=exercise.LoggingFollower), story)
 
     @points(1, rubric="safety")
-    def test_a_logged_transaction_is_not_delivered_yet(self, exercise):
+    def test_no_transaction_is_delivered_too_early(self, exercise):
         story = f"""
             {N1_IS_SENT_ONE}
             sync n1
@@ -143,7 +143,7 @@ class TestLoggingFollower:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """Any proposals are logged, then acknowledged, and applied only when committed"""
+        """It keeps its promise for any proposals and commits"""
         keeps(exercise.LoggingFollower, promises.logs_then_acknowledges)
 
 
@@ -190,7 +190,7 @@ class TestCommittingLeader:
 
     @points(1, rubric="safety")
     def test_on_generated_cases(self, exercise):
-        """For any servers and ACKs it commits with a quorum, and in order"""
+        """For any servers and ACKs it commits as soon as that is safe"""
         keeps(exercise.CommittingLeader, promises.commits_in_order)
 
 

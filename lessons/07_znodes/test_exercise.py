@@ -208,7 +208,7 @@ class TestGuard:
     """A node has a list of permissions. May this client use the node?"""
 
     @points(2, rubric="safety")
-    def test_one_entry_must_name_both_the_client_and_the_permission(self, exercise):
+    def test_a_client_gets_exactly_the_permissions_that_it_was_granted(self, exercise):
         entry = pools.each(PERMS, pools.one_of([*USERS, ANYONE, Id("ip", "10.0.0.0/8")]))
         client = {"proved": pools.some(pools.one_of(USERS), 2, 3, unique=True), "several": pools.one_of(range(1, 32))}
         keeps(exercise.Guard, needs_one_entry, cases=60, entries=pools.some(entry, 1, 12), **client)

@@ -281,7 +281,7 @@ class TestPendingRequests:
     """Some requests were sent, and their callers wait. What ends their waiting?"""
 
     @points(2, rubric="safety")
-    def test_an_answer_goes_to_the_oldest_request_or_to_none(self, exercise):
+    def test_no_caller_gets_a_reply_that_is_meant_for_another(self, exercise):
         few, first = pools.one_of(range(5)), pools.numbers(1) | pools.one_of([pools.INT_MAX - 1])
         keeps(exercise.PendingRequests, answers_in_order, rule="answered", first=first, sent=few, right=few, unsent=few)
 

@@ -51,7 +51,7 @@ class TestSharedLock:
     """You only want to read. Which nodes must you wait for?"""
 
     @points(2, rubric="safety")
-    def test_a_reader_waits_for_the_writers_before_it_and_for_nobody_else(self, exercise):
+    def test_a_reader_waits_exactly_as_long_as_it_must(self, exercise):
         withstands(exercise.SharedLock, SharesWithReaders, faults=False, runs=120)
 
     @points(2, rubric="progress")
@@ -118,7 +118,7 @@ class TestFencedStore:
     """A client sends a write with the number of its lock. Does the store accept it?"""
 
     @points(1, rubric="safety")
-    def test_it_refuses_exactly_the_numbers_below_the_highest(self, exercise):
+    def test_it_refuses_exactly_the_writes_of_former_holders(self, exercise):
         write = pools.each(pools.one_of((0, 1, -1, 2, -2, 9, 100, -100, 10**6)), pools.values)
         keeps(exercise.FencedStore, takes_no_earlier_holder, cases=60, first=pools.counts, writes=pools.some(write))
 

@@ -47,7 +47,7 @@ class TestDiligentWorker:
     """A worker gets a list of commands, and may crash at any moment. What does it do next?"""
 
     @points(2, rubric="safety")
-    def test_each_command_is_done_in_order_and_noted_afterwards(self, exercise):
+    def test_commands_are_done_in_order_and_progress_is_never_overstated(self, exercise):
         withstands(exercise.DiligentWorker, DoesEachCommand, faults=False)
 
     @points(2, rubric="safety")
@@ -55,7 +55,7 @@ class TestDiligentWorker:
         withstands(exercise.DiligentWorker, DoesEachCommand, runs=80)
 
     @points(1, rubric="safety")
-    def test_a_command_is_done_again_after_a_crash(self, exercise):
+    def test_a_crash_loses_no_command(self, exercise):
         story = """
             run until c2.leads = True      # c2 is doing its first command
             crash c2
@@ -83,11 +83,11 @@ class TestCautiousMaster:
     """You are the master. When must you stop?"""
 
     @points(2, rubric="safety")
-    def test_a_master_leads_exactly_as_long_as_it_is_connected(self, exercise):
+    def test_a_master_leads_exactly_as_long_as_that_is_safe(self, exercise):
         withstands(exercise.CautiousMaster, StopsWhenCutOff, runs=60)
 
     @points(1, rubric="safety")
-    def test_a_master_without_a_connection_stops_before_another_one_leads(self, exercise):
+    def test_a_partition_does_not_lead_to_two_masters(self, exercise):
         story = """
             run until c1.leads = True
             cut c1 -> zk

@@ -50,7 +50,7 @@ class TestSafeQueue:
     """A machine may crash while it works. How is its element not lost?"""
 
     @points(2, rubric="safety")
-    def test_an_element_is_deleted_when_its_work_is_done_and_given_back_if_it_fails(self, exercise):
+    def test_no_element_is_lost_or_stuck_whether_the_work_succeeds_or_fails(self, exercise):
         withstands(exercise.SafeQueue, LosesNoWork, faults=False, runs=30)
 
     @points(1, rubric="safety")

@@ -84,7 +84,7 @@ class TestMyPeer:
 
     @points(3, rubric="safety")
     def test_commits_on_generated_cases(self, exercise):
-        """For any servers and ACKs it commits with a quorum, and in order"""
+        """For any servers and ACKs it commits as soon as that is safe"""
         keeps(exercise.MyPeer, promises.commits_in_order, rule="may_commit")
 
 
