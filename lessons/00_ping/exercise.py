@@ -1,7 +1,7 @@
 """Lesson 00_ping: three rules of a call to another machine.
 
 Each class below is a complete process of the library from which one rule was taken out. Write that rule; the README
-says what it must do. The first line of this file tells the grader which lesson it belongs to.
+says what it must do.
 """
 
 from consensus_lab.kernel import Context

@@ -1,8 +1,7 @@
 """Lesson 01_two_phase_commit: write five rules of two-phase commit, predict six runs, and find two schedules.
 
 Each class below, except the last two, is a complete process of the library in which one rule is missing. Write that
-rule. The README says what it must do and what you can use. The first line of this file tells the grader which lesson it
-belongs to.
+rule. The README says what it must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
@@ -46,6 +45,7 @@ class RecoveringCoordinator(Coordinator):
     """Exercise 4: the coordinator is back from a crash, and its disk holds a verdict. What must it do?"""
 
     def resume(self, recovered: Recovered, ctx: Context) -> None:
+        assert self.verdict is not None  # this rule runs only with a verdict on disk
         # This code was tested with only one case: a commit that no participant had heard of. Repair it:
         #
         #     if isinstance(self.verdict, Commit):

@@ -70,6 +70,7 @@ class RecoveringCoordinator(Coordinator):
     """
 
     def resume(self, recovered: Recovered, ctx: Context) -> None:
+        assert self.verdict is not None  # this rule runs only with a verdict on disk
         ctx.decide(self.verdict)
         self.tell(self.verdict, ctx)
 

@@ -1,7 +1,6 @@
 """Lesson 02_three_phase_commit: predict how four stories end, then write five rules of three-phase commit.
 
-In each class below one rule, or one answer, is missing. The README says what it must do and what you can use. The first
-line of this file tells the grader which lesson it belongs to.
+In each class below one rule, or one answer, is missing. The README says what it must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story

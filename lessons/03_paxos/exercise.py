@@ -1,8 +1,7 @@
 """Lesson 03_paxos: predict answers, write four rules of Paxos, repair one, and find two schedules.
 
 Each class below, except the last, is a complete process of the library in which one rule is missing. Write that rule.
-The README says what it must do and what you can use. The first line of this file tells the grader which lesson it
-belongs to.
+The README says what it must do and what you can use.
 """
 
 from typing import Any

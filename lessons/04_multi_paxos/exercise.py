@@ -1,8 +1,7 @@
 """Lesson 04_multi_paxos: predict five runs, write rules of a replicated log, repair one, and find schedules.
 
 Each class below, except the first and the last, is a complete server of the library in which one rule is missing. Write
-that rule. The README says what it must do and what you can use. The first line of this file tells the grader which
-lesson it belongs to.
+that rule. The README says what it must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story

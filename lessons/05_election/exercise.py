@@ -1,8 +1,7 @@
 """Lesson 05_election: five rules of fast leader election, and an adversary.
 
 Each class below, except the last, is a complete server of the library, but one rule is missing. Write this rule. The
-README says what it must do and what you can use. The first line of this file tells the grader which lesson it belongs
-to.
+README says what it must do and what you can use.
 """
 
 from collections.abc import Mapping

@@ -1,8 +1,7 @@
 """Lesson 06_zab: one prediction, five rules of ZAB, one repair, and an adversary.
 
 Each class below, except the last, is a complete server of the library, but one rule is missing. Write this rule. The
-README says what it must do and what you can use. The first line of this file tells the grader which lesson it belongs
-to.
+README says what it must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
@@ -41,6 +40,7 @@ class LoggingFollower(Peer):
     """Exercise 3: your leader proposes a transaction. What do you do, and in which order?"""
 
     def log_proposal(self, txn: Txn, ctx: Context) -> None:
+        assert self.leader is not None  # a follower has one
         raise NotImplementedError("What does the leader conclude from your ACK? What must be true before you send it?")
 
 
@@ -80,6 +80,8 @@ class SynchronisingLeader(Peer):
     """Exercise 7: a learner needs your history, and must miss nothing after it. What do you send?"""
 
     def synchronise(self, learner: Address, ctx: Context) -> None:
+        handler = self.handlers[learner]
+        assert handler.summary is not None  # the learner has sent ACKEPOCH
         raise NotImplementedError(
             "Which proposals are sent but not committed yet? From when on does the learner receive all new ones?"
         )

@@ -59,9 +59,10 @@ class LoggingFollower(Peer):
     """
 
     def log_proposal(self, txn: Txn, ctx: Context) -> None:
+        assert self.leader is not None  # a follower has one
         self.keep(txn, ctx)
         self.history.append(txn)
-        ctx.send(str(self.leader), ACK(txn.zxid))
+        ctx.send(self.leader, ACK(txn.zxid))
 
 
 class CommittingLeader(Peer):
@@ -119,6 +120,7 @@ class SynchronisingLeader(Peer):
 
     def synchronise(self, learner: Address, ctx: Context) -> None:
         handler = self.handlers[learner]
+        assert handler.summary is not None  # the learner has sent ACKEPOCH
         self.forget_acks(learner)
         packets = [*self.choose_sync(handler.summary.zxid).queue]
         if handler.participant:

@@ -1,8 +1,7 @@
 """Lesson 07_znodes: one prediction, five rules of the server, a counter that many clients share, and a Stat to read.
 
 Most classes below are complete parts of ZooKeeper's server, but one rule is missing. The counter and `StatReader` run
-in the clients. The README says what each rule must do and what you can use. The first line of this file tells the
-grader which lesson it belongs to.
+in the clients. The README says what each rule must do and what you can use.
 """
 
 from collections.abc import Sequence

@@ -1,11 +1,11 @@
 """Lesson 08_watches: one prediction, three rules of the server, one of the client, and a recipe to repair.
 
 Most classes below are complete parts of ZooKeeper's server or client, but one rule is missing. `NewestFollower` is a
-recipe: code that runs in the clients. The README says what each rule must do and what you can use. The first line of
-this file tells the grader which lesson it belongs to.
+recipe: code that runs in the clients. The README says what each rule must do and what you can use.
 """
 
 from collections.abc import Collection
+from typing import Any
 
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client import Watcher, again  # noqa: F401 - some are for your answers
@@ -28,7 +28,7 @@ class Forecast(Prediction):
 class WatchTable(WatchManager):
     """Exercise 2: a node has changed. Which clients does the server tell?"""
 
-    def concerned(self, path: str) -> Collection[object]:
+    def concerned(self, path: str) -> Collection[Any]:
         raise NotImplementedError("Which clients watch this path? Which of these watches must stay in the table?")
 
 
@@ -68,7 +68,7 @@ class RememberingTree(DataTree):
 class SubtreeTable(WatchManager):
     """Exercise 6: a client watches a whole subtree. How does the server find it when a node deep down changes?"""
 
-    def concerned_from_above(self, path: str) -> Collection[object]:
+    def concerned_from_above(self, path: str) -> Collection[Any]:
         # With this line some clients hear of nodes that they do not watch. Repair it:
         #     return [watcher for above in self.by_path if path.startswith(above) for watcher in self.by_path[above]]
         raise NotImplementedError("Which paths are above this one? Which of their watches reach down?")

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Collection
+from typing import Any
 
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client import Watcher, again
@@ -39,7 +40,7 @@ class WatchTable(WatchManager):
     so they stay.
     """
 
-    def concerned(self, path: str) -> Collection[object]:
+    def concerned(self, path: str) -> Collection[Any]:
         watchers = list(self.by_path.get(path, ()))
         for watcher in watchers:
             self.remove(path, watcher, Mode.STANDARD)
@@ -100,7 +101,7 @@ class SubtreeTable(WatchManager):
     is one look into the table for each level of a changed path, however many watches there are.
     """
 
-    def concerned_from_above(self, path: str) -> Collection[object]:
+    def concerned_from_above(self, path: str) -> Collection[Any]:
         watchers = []
         while path != "/":
             path = path.rpartition("/")[0] or "/"

@@ -1,8 +1,7 @@
 """Lesson 09_sessions: one prediction, four rules of the server and one rule of the client.
 
 Each class below, except the first, is a complete part of ZooKeeper's server or client, but one or two rules are
-missing. The README says what each rule must do and what you can use. The first line of this file tells the grader which
-lesson it belongs to.
+missing. The README says what each rule must do and what you can use.
 """
 
 from collections.abc import Iterable

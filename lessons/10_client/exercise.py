@@ -1,8 +1,7 @@
 """Lesson 10_client: one prediction and five rules of the client, from a call to its answer.
 
 Each class below, except the first, is a complete part of ZooKeeper's client, but one or two rules are missing. The
-README says what each rule must do and what you can use. The first line of this file tells the grader which lesson it
-belongs to.
+README says what each rule must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story

@@ -1,8 +1,7 @@
 """Lesson 11_services: one prediction and five recipes for names, configurations, load and reads that are not old.
 
 Each class below, except the first, is a complete recipe of the library, but one or two rules are missing. A recipe is
-an `async def` that runs in the clients. The README says what each rule must do and what you can use. The first line of
-this file tells the grader which lesson it belongs to.
+an `async def` that runs in the clients. The README says what each rule must do and what you can use.
 """
 
 from collections.abc import Mapping

@@ -1,8 +1,7 @@
 """Lesson 12_locks: four rules of a lock for many clients, a store, and a prediction.
 
 The first three classes are complete locks from the library, but one or two rules are missing. A lock is a recipe: code
-that runs in the clients. The README says what each rule must do and what you can use. The first line of this file tells
-the grader which lesson it belongs to.
+that runs in the clients. The README says what each rule must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story

@@ -1,8 +1,7 @@
 """Lesson 14_queues_and_barriers: one prediction and four recipes that divide work and begin it together.
 
 Each class below, except the first, is a complete recipe of the library, but one or two rules are missing. A recipe is
-an `async def` that runs in the clients. The README says what each rule must do and what you can use. The first line of
-this file tells the grader which lesson it belongs to.
+an `async def` that runs in the clients. The README says what each rule must do and what you can use.
 """
 
 from consensus_lab.grading.predictions import Prediction, Story
@@ -41,7 +40,7 @@ class SafeQueue(LockingQueue):
 class StartLine(Barrier):
     """Exercise 4: clients wait as long as a node exists. When may they continue?"""
 
-    async def wait(self) -> None:
+    async def wait(self) -> None:  # type: ignore[override]  # unlike the library's, it has no timeout
         raise NotImplementedError("What if the node is deleted while you are asking for it?")
 
 

@@ -1,7 +1,7 @@
 """Lesson 15_server: one prediction and five rules of the server, from a request to the files on its disk.
 
 Each class below, except the first, is a complete part of ZooKeeper's server, but one rule is missing. The README says
-what each rule must do and what you can use. The first line of this file tells the grader which lesson it belongs to.
+what each rule must do and what you can use.
 """
 
 from collections.abc import Sequence

@@ -1,7 +1,7 @@
 """Lesson 16_ensemble: one prediction and five rules of a server, which then run on three real servers.
 
 Each class of exercises 2 to 4 is a complete part of a server, but one or two rules are missing. The README says what
-each rule must do and what you can use. The first line of this file tells the grader which lesson it belongs to.
+each rule must do and what you can use.
 """
 
 from collections.abc import Sequence
@@ -41,6 +41,7 @@ class AnyServer(QuorumPeer):
     """Exercise 3: a client may use any server. How does it write at a follower, and how does it keep its session?"""
 
     def forward(self, requests: Requests, ctx: Context) -> None:
+        assert self.leader is not None  # a follower has one
         raise NotImplementedError("Who gives each write its number? When does the client get its answer?")
 
     def revalidate(self, asked: REVALIDATE, ctx: Context) -> None:

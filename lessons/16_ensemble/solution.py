@@ -59,6 +59,7 @@ class AnyServer(QuorumPeer):
     """
 
     def forward(self, requests: Requests, ctx: Context) -> None:
+        assert self.leader is not None  # a follower has one
         for request in requests.requests:
             ctx.send(self.leader, request, eager=True)
 

@@ -304,7 +304,8 @@ class Server(Process):
             self.waited = 0  # a long history takes its time
         last = self.promised[follower]
         keep = self.snapshot.index + bisect_right(self.history, last, key=zxid)
-        records, size = [self.snapshot if last < zxid(self.snapshot) else Truncate(keep)], 0
+        records: list = [self.snapshot if last < zxid(self.snapshot) else Truncate(keep)]
+        size = 0
         for entry in self.entries(keep, keep + 1000):
             if size < PIECE:
                 records.append(entry)

@@ -1,7 +1,7 @@
 """Lesson 23_own_zookeeper: your log of project 21 and your lock of lesson 12, on real ZooKeeper servers.
 
 Nearly all that runs here you have written already: the grader takes it from ../21_log/exercise.py and
-../12_locks/exercise.py. The first line of this file tells the grader which lesson it belongs to.
+../12_locks/exercise.py.
 """
 
 

@@ -51,7 +51,7 @@ class Program:
 
     async def lead(self, choose) -> None:
         while True:
-            watchers = []
+            watchers: list[Watcher] = []
             free, waiting = await self.look(watchers)
             if free and waiting:
                 worker = choose(waiting[0], list(free))
