@@ -24,16 +24,6 @@ def borrowed(book: Workbook) -> Iterator[str]:
             yield exercise.name
 
 
-def missing_rules(book: Workbook) -> dict[str, str]:
-    """For each exercise whose class lacks a rule, the name of one. Mostly it is misspelt or wrongly indented."""
-    return {
-        exercise.name: rule
-        for exercise, methods in _methods(book)
-        for rule in exercise.rules
-        if all(method.name != rule for method in methods)
-    }
-
-
 def _methods(book: Workbook) -> Iterator[tuple[Exercise, list[Function]]]:
     if book.lesson.is_project:
         return  # its stages have no rule

@@ -21,6 +21,7 @@ from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, Refut
 from consensus_lab.grading.first_failure import in_its_story
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.promises.slips import what_raised
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.trace import MICROSECOND
@@ -154,8 +155,10 @@ def raised(error: RuleFailed, finding: Finding) -> Finding:
     if isinstance(cause, MemoryError):
         return outgrown(cause, finding)
     kind = NeverEnds if error.never_ends else finding.kind
-    step = len(finding.steps) + 1 if finding.steps else None
-    return replace(finding.because(translated(str(error))), kind=kind, step=step, raised=error)
+    step = len(finding.steps) + 1 if finding.steps or error.pick else None
+    if error.pick and not finding.steps:
+        finding = replace(finding, how=tr("That step was: {choice}", choice=error.pick.choice))
+    return replace(finding.because(what_raised(error)), kind=kind, step=step, raised=error)
 
 
 def outgrown(error: BaseException, finding: Finding) -> Finding:

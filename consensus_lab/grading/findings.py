@@ -64,6 +64,7 @@ class Finding:
     printed: Mapping[int, str] = field(default_factory=dict)  # by the number of the step
     raised: RuleFailed | None = None  # what happened in the step after `steps`
     grader: str = ""  # the client of ZooKeeper that does not run the student's recipe, but disturbs it
+    given: int | None = None  # in a game or a prediction, where the student wrote no rule: the steps that set it up
 
     def refute(self) -> NoReturn:
         """Keep the trace, and raise with the whole message."""
@@ -77,6 +78,8 @@ class Finding:
         if self.kind is NotWritten or not rule:
             return self.claim
         step = len(self.steps) if self.step is None else self.step
+        if step == self.given:
+            return tr("{rule} fails: {claim}", rule=rule, claim=self.claim)
         return tr(
             "{rule} fails {when}: {claim}",
             rule=rule,
@@ -91,12 +94,15 @@ class Finding:
             return
         yield from self._trail()
         yield from self._printed()
-        difference = None if self.kind is NotWritten else first_difference(self.cast, self.steps, self.raised)
+        has_rule = self.kind is not NotWritten and self.given is None
+        difference = first_difference(self.cast, self.steps, self.raised) if has_rule else None
         yield from difference.lines() if difference else ()
         yield self._look(difference)
 
     def _trail(self) -> Iterator[str]:
         """ZooKeeper's steps are mostly disks, pings and answers on their way, so its runs are told in sentences."""
+        if self.given is not None:
+            return trail(self.steps, self.given) if self.steps[self.given :] else iter(())
         if self.cast.protocol != "zookeeper" or self.kind is NotWritten:
             return trail(self.steps)
         from consensus_lab.grading.zookeeper_run import report_lines  # the other lessons need not load ZooKeeper
@@ -186,9 +192,9 @@ def rule_that_raised(error: BaseException) -> str:
     return place.tb_frame.f_code.co_qualname if place is not None else tr("a rule")
 
 
-def trail(steps: tuple[WorldStep, ...]) -> Iterator[str]:
+def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:
     """The last steps, numbered as the screen numbers them."""
-    skipped = max(0, len(steps) - SHOWN)
+    skipped = max(given, len(steps) - SHOWN)
     if skipped:
         yield "     " + tr("... {count} steps before ...", count=skipped)
     for number, step in enumerate(steps[skipped:], skipped + 1):

@@ -20,7 +20,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from consensus_lab.grading.borrowed import borrowed, missing_rules
+from consensus_lab.grading.borrowed import borrowed
 from consensus_lab.grading.child_process import ChildProcesses, Start, last_line, started
 from consensus_lab.grading.credit.insides import reaches_in
 from consensus_lab.grading.credit.orders import Orders, orders_for
@@ -141,7 +141,6 @@ class Grading:
         self._began = time.monotonic()
         self._version = book.version
         self._borrowed = set(borrowed(book))
-        self._missing_rules = missing_rules(book)
         try:
             self._suspicious = reaches_in(python_source(book.exercise.read_bytes()), book.lesson.read("exercise.py"))
         except (SyntaxError, ValueError):
@@ -199,7 +198,6 @@ class Grading:
             borrowed_in_hidden=tuple(name for name in present if any(name in events.borrowed for events in hidden)),
             suspicious=tuple(dict.fromkeys(marks)),
             version=self._version,
-            missing_rules=self._missing_rules,
         )
 
 

@@ -36,7 +36,7 @@ from consensus_lab.grading.same_marks.imports import import_ahead, import_from_s
 from consensus_lab.grading.same_marks.plain_pytest import PlainRun
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.grading.servers import has_server
-from consensus_lab.grading.submission import NoClass, Submission, Unloadable, load
+from consensus_lab.grading.submission import NoClass, Submission, Unloadable, load, orders_of
 from consensus_lab.kernel import Process
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.command_lines import is_windows
@@ -69,8 +69,11 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     folder = Path(request.config.getoption("lab_traces", None) or path.parent / ".consensus-lab")
     token = filing.set(Filing(folder, trace_name(request.node)))
     titled = title.set(entry(request.node)["name"])
+    ledger: Any = request.config.pluginmanager.get_plugin(LEDGER)
+    given = ledger.orders if ledger.log else orders_of(path)
+    orders = Orders(lesson=given.lesson, bases=given.bases, rules=given.rules)  # without the key of the log
     try:
-        yield Submission(path, guarded_load(path, request.config), lambda module: GUARDS.get().watch(module))
+        yield Submission(path, guarded_load(path, request.config), lambda module: GUARDS.get().watch(module), orders)
     finally:
         filing.reset(token)
         title.reset(titled)
@@ -261,6 +264,8 @@ class Ledger:
             limit = math.inf  # it waits for other programs, and limits that itself
         ticked: Callable[[], None] | None = None if self.watchdog is None else self.watchdog.renew
         submission = getattr(item, "funcargs", {}).get("exercise")
+        if isinstance(submission, Submission):
+            submission.require_rules(exercise_of(item))
         guarded = submission.module if submission and is_stage and not mark.kwargs.get("programs") else None
         endless = set() if is_stage else self.endless  # a loop in one stage must not shorten the time of the next
         with guarding(guarded, limit), rule_limit(endless, limit, (Process, Prediction, Adversary), ticked):

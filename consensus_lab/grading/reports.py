@@ -21,7 +21,6 @@ LENT = (
     "no points: the library's own rule was used here. The rule of this exercise is deleted, calls the library's rule, "
     "or has the library play the story or find the schedule"
 )
-NO_RULE = "{exercise} has no method {rule} of its own. Is it deleted, misspelt, or wrongly indented?"
 
 
 @dataclass(frozen=True)
@@ -74,7 +73,6 @@ class Report:
     suspicious: tuple[str, ...] = ()
     version: str = ""  # of the files of a project, when grading began
     warnings: tuple[str, ...] = ()  # why the same file may get other marks on another machine
-    missing_rules: dict[str, str] = field(default_factory=dict, compare=False)  # by the exercise
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -151,9 +149,7 @@ class Report:
             return replace(result, status="fail")
         borrowed = (*self.borrowed, *(self.borrowed_in_hidden if result.hidden else ()))
         lent = result.exercise in borrowed and result.earned
-        rule = self.missing_rules.get(result.exercise)
-        cause = [tr(NO_RULE, exercise=result.exercise, rule=rule)] if rule else []
-        return replace(result, earned=0.0, status="fail", message="\n".join([*cause, tr(LENT)])) if lent else result
+        return replace(result, earned=0.0, status="fail", message=tr(LENT)) if lent else result
 
     def rubric(self) -> dict[str, dict[str, float]]:
         """Points earned and possible, by rubric."""

@@ -87,7 +87,9 @@ class Process:
 
     def restore(self, record: Any) -> None:
         """Apply one record of the journal after a crash. Every process that writes records needs this method."""
-        raise TypeError(f"{type(self).__name__} found {record!r} in its journal, but has no restore() for it")
+        error = TypeError(f"{type(self).__name__} found {record!r} in its journal, but has no restore() for it")
+        error.place = f"class {type(self).__name__}"  # type: ignore[attr-defined]  # this line would help nobody
+        raise error
 
     @classmethod
     def hears(cls, kind: type) -> bool:

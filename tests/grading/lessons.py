@@ -19,12 +19,16 @@ def started(lesson: Lesson, folder: Path) -> Workbook:
 
 
 def answer(book: Workbook, mutants: Mapping[str, type] | None = None) -> None:
-    """Answer every exercise by deleting the override, or, where a mutant is given, with that instead."""
+    """Answer every exercise with the library's rule, or, where a mutant is given, with that instead."""
     module = ast.parse(book.lesson.read("exercise.py"))
     for node in module.body:
         if isinstance(node, ast.ClassDef):
+            rules = [part.name for part in node.body if isinstance(part, Function)]
             node.body = [part for part in node.body if not isinstance(part, Function)]
             mutant = (mutants or {}).get(node.name)
+            for rule in () if mutant else rules:
+                inherited = f"__import__('inspect').getattr_static({ast.unparse(node.bases[0])}, {rule!r})"
+                node.body += ast.parse(f"{rule} = {inherited}").body
             if mutant:
                 node.bases = [
                     ast.parse(f"__import__('sys').modules[{mutant.__module__!r}].{mutant.__name__}").body[0].value

@@ -17,7 +17,6 @@ from consensus_lab.grading import grade as grading
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.reports import FORMATS, Report
-from consensus_lab.grading.submission import RESET
 from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import started
 
@@ -103,9 +102,7 @@ def test_exercises_solved_by_the_library_earn_no_points(tiny: Lesson):
     assert (report.score, report.lent, report.status) == (6.0, ("Other",), "pass")
     assert (strict.score, strict.lent, strict.status) == (5.0, ("Other",), "fail")
     assert strict.results[:2] == report.results[:2], "what is the student's own is left alone"
-    cause, consequence = strict.results[2].message.splitlines()
-    assert cause.startswith("Other has no method rule of its own.")
-    assert consequence.startswith("no points: the library's own rule was used here")
+    assert strict.results[2].message.startswith("no points: the library's own rule was used here")
 
 
 @pytest.mark.parametrize("strict", [False, True])
@@ -150,7 +147,11 @@ def test_a_file_that_does_not_run_is_an_error_and_every_test_is_listed(tiny: Les
 def test_a_class_that_was_renamed_is_missed_by_name(tiny: Lesson):
     report = graded(tiny, "return n", after="del Other")
     assert statuses(report) == ["pass", "pass", "fail"]
-    assert report.results[2].message == f"submission.py has no class Other: was it renamed or deleted? {RESET}"
+    assert report.results[2].message.splitlines() == [
+        "submission.py has no class Other. Was it renamed or deleted?",
+        "  This command puts it back:",
+        "  consensus-lab learn reset 01_tiny 2",
+    ]
 
 
 def test_a_test_outside_a_class_is_titled_by_its_file(tiny: Lesson):

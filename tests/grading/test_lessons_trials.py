@@ -283,7 +283,7 @@ class ReadsTheTime(Participant):
 
 @pytest.mark.parametrize("trial", [storm, crash_at_every_point])
 def test_time_passes_for_a_rule_that_reads_it(trial: Any):
-    assert "rule vote raised AssertionError" in refuted(trial, cast(1, participant=ReadsTheTime))
+    assert "rule prepare raised AssertionError" in refuted(trial, cast(1, participant=ReadsTheTime))
 
 
 def test_final_claims_are_checked_only_in_the_last_state():

@@ -109,7 +109,9 @@ def _known(lesson: Lesson, exercise: Exercise) -> Iterator[WrongAnswer]:
     for kind, what in found.items():
         module = f"__import__('importlib').import_module({kind.__module__!r})"
         base = parse_expression(f"{module}.{kind.__name__}")
-        yield WrongAnswer(exercise.name, what, ast.ClassDef(exercise.name, [base], [], [ast.Pass()], []))
+        parts = rules_of(classes_in(lesson, SOLUTIONS)[exercise.name], exercise) if exercise.more else []
+        right = [part for part in parts if getattr(kind, part.name) is getattr(reference, part.name)]
+        yield WrongAnswer(exercise.name, what, ast.ClassDef(exercise.name, [base], [], [*right, ast.Pass()], []))
 
 
 def equivalent(lesson: Lesson) -> dict[tuple[str, str], str]:

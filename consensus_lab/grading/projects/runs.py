@@ -29,6 +29,7 @@ from consensus_lab.grading.findings import LOOK, NeverEnds, NotWritten, Refuted,
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.projects.guards import GUARDS
+from consensus_lab.grading.promises.slips import what_raised
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.trace import MICROSECOND
@@ -131,7 +132,7 @@ def _judging() -> Iterator[None]:
             yield
     except RuleFailed as failure:  # before the first step
         _refute_unwritten(failure)
-        raise Refuted(GUARDS.get().broken or in_clauses(str(failure))) from None
+        raise Refuted(GUARDS.get().broken or what_raised(failure, in_clauses(str(failure)))) from None
     except (NotDeterministic, Disagreement, Unfreezable) as error:
         raise Refuted(GUARDS.get().broken or translated(str(error))) from None
 
@@ -150,6 +151,8 @@ def refute(campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, s
     with guards.resting():
         others = more_failures(campaign, failure, seeds) if shrinks else ()
         finding = investigate(cast, failure, shrinks=shrinks, others=others)
+        if isinstance(error, RuleRaised):
+            finding = replace(finding, heading=what_raised(error.failure, finding.heading or finding.claim))
         raise Refuted(_message_of(finding)) from None
 
 

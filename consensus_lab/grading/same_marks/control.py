@@ -109,7 +109,8 @@ def our_answer(lesson: Lesson, folder: Path) -> Workbook:
     orders = orders_for(lesson)
     for name, base in {} if is_solved else orders.bases.items():
         rules = orders.rules[name] if base.startswith("consensus_lab.") else []
-        text += "".join(f"\nif hasattr({name}.__base__, {rule!r}): del {name}.{rule}" for rule in rules)
+        for rule in rules:
+            text += f"\n{name}.{rule} = __import__('inspect').getattr_static({name}.__base__, {rule!r}, {name}.{rule})"
     (folder / "exercise.py").write_text(text, encoding="utf-8")
     return Workbook(lesson, folder / "exercise.py")
 
