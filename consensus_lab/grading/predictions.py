@@ -98,8 +98,8 @@ def foretold(prediction: Prediction, story: Story) -> World:
     """
     __tracebackhide__ = True
     broken_off, rule = story.play(until_it_breaks_off=True), f"{type(prediction).__name__}.foretell"
-    how = tr("In the script of this test, '{name}', where it breaks off:", name=story.name)
-    question = Finding("", how, story.cast, broken_off.picker, tuple(broken_off.steps), rule=rule)
+    how, steps = translated(story.told) or tr("The story is '{name}'.", name=story.name), tuple(broken_off.steps)
+    question = Finding("", how, story.cast, broken_off.picker, steps, rule=rule, given=len(steps))
     is_answered = type(prediction).foretell is not Prediction.foretell
     answer = _answer(prediction, story, question) if is_answered else story.outcome()
     if answer not in story.claims:

@@ -8,18 +8,20 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple, NoReturn
 
 from consensus_lab.check import Exploration
 from consensus_lab.check.claims import Always, Quiescent
+from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.grading.exercise_checks import Finding, answer_to, begin, raised
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.sim import Choice, Impossible, RuleFailed
+from consensus_lab.sim import Choice, Impossible, RuleFailed, World
 from consensus_lab.sim.pickers import Human
 from consensus_lab.sim.reading import BadChoice, read_choice
 
@@ -54,12 +56,13 @@ class Game:
         story = self.exploration.judge(self.claim).story
         assert story is not None, tr("no schedule wins the game '{name}'", name=self.name)
         given = Counter(self.exploration.beginning.choices)  # a story can contain them at any place
-        found = []
+        found, world = [], World.of(self.exploration.cast)
         for step in story.trace:
             if given[step.choice]:
                 given[step.choice] -= 1
-            else:
+            elif not self.is_futile(world, step.choice):
                 found.append(str(step.choice))
+            world = step.world
         return tuple(found)
 
     @property
@@ -82,7 +85,23 @@ class Game:
         """Whether the claim is refuted here."""
         if self.claim.settled_by(stage.world) is None:
             return False
-        return not self.claim.when_quiescent or self._space.quiescent(self._space.encode(stage.world))
+        if not self.claim.when_quiescent or all(self.is_futile(stage.world, each) for each in stage.world.moves()):
+            return True
+        with suppress(LimitReached):  # a timer has fired twice, so the checker has no such state
+            return self._space.quiescent(self._space.encode(stage.world))
+        return False
+
+    def is_futile(self, world: World, choice: Choice) -> bool:
+        """Whether this timer only makes a node ask others that are down.
+
+        The checker calls a run blocked only when those questions are in flight. A student sees that they cannot help,
+        so a schedule need not fire such a timer, and one that does is not counted as longer.
+        """
+        if not self.claim.when_quiescent or choice.verb != "fire":
+            return False
+        after = world.step(choice).world
+        sent = Counter(each.to for each in after.network.flight) - Counter(each.to for each in world.network.flight)
+        return bool(sent) and after.processes == world.processes and not any(world.machines[to].running for to in sent)
 
     def refusal(self, choice: Choice, taken: Counter[str]) -> str | None:
         """The reason why this choice exceeds the bound of the game, or None."""
@@ -149,7 +168,7 @@ def played(adversary: Adversary, game: Game) -> Played:
     if not game.is_won(match.stage):
         steps = len(match.stage.steps) - game.given
         match.fail(tr("after all its {steps} steps", steps=steps), "; ".join(_unharmed(game, match.stage)))
-    return Played(len(match.stage.steps) - game.given, len(game.shortest))
+    return Played(len(match.stage.steps) - game.given - match.futile, len(game.shortest))
 
 
 def _lines(written: str) -> Iterator[tuple[int, str]]:
@@ -166,6 +185,7 @@ class Match:
     rule: str  # Class.schedule
     stage: Stage
     taken: Counter[str] = field(default_factory=Counter)
+    futile: int = 0
 
     def take(self, line: str, where: str) -> None:
         """Take one choice. Raises Refuted if it cannot be read, cannot happen, or goes beyond the bound."""
@@ -179,13 +199,16 @@ class Match:
             self.fail(where, refusal)
         self.taken[choice.verb] += 1
         try:
+            self.futile += self.game.is_futile(self.stage.world, choice)
             self.stage.take(choice)
         except RuleFailed as error:
             raised(error, self.finding(where)).refute()
 
     def finding(self, where: str) -> Finding:
         how = tr("In the schedule for '{name}', {where}:", name=self.game.name, where=where)
-        return Finding("", how, self.stage.cast, self.stage.picker, tuple(self.stage.steps), rule=self.rule)
+        steps, given = tuple(self.stage.steps), self.game.given
+        how = how if steps[given:] else tr("The game is '{name}', and you have taken no step yet.", name=self.game.name)
+        return Finding("", how, self.stage.cast, self.stage.picker, steps, rule=self.rule, given=given)
 
     def fail(self, where: str, claim: str) -> NoReturn:
         __tracebackhide__ = True
@@ -195,6 +218,7 @@ class Match:
 def _unharmed(game: Game, stage: Stage) -> Iterator[str]:
     """A claim that still holds, or a choice that is still possible."""
     if game.claim.when_quiescent and game.claim.settled_by(stage.world):
-        yield tr("it is not over: {step} could still happen, and may help", step=stage.world.moves()[0])
+        step = min(stage.world.moves(), key=lambda choice: game.is_futile(stage.world, choice))
+        yield tr("it is not over: {step} could still happen, and may help", step=step)
         return
     yield from (tr("{claim} still holds", claim=claim.in_words) for claim in game.claim.invariants)

@@ -11,7 +11,7 @@ from consensus_lab.check.liveness.goals import everyone_decides
 from consensus_lab.grading.authoring.wrong_schedules import WRONG
 from consensus_lab.grading.exercise_checks import NotWritten, Refuted
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played
-from consensus_lab.grading.stories.schedule_games import PAXOS
+from consensus_lab.grading.stories.schedule_games import PAXOS, TWO_PHASE_COMMIT
 from consensus_lab.mutants.two_phase_commit import CommitsAtTheFirstYes
 from consensus_lab.protocols.commitment import agreement
 from consensus_lab.protocols.two_phase_commit import cast
@@ -36,7 +36,7 @@ def refused(text: str, game: Game = SPLIT) -> str:
     with pytest.raises(Refuted) as error:
         played(Says(text), game)
     rule, _, claim = str(error.value).partition(": ")
-    assert re.fullmatch(r"Says.schedule fails (at step \d+|before the first step)", rule)
+    assert re.fullmatch(r"Says.schedule fails( at step \d+)?", rule)
     return claim
 
 
@@ -161,3 +161,13 @@ def test_wrong_answers_are_refused(wrong: type[Adversary]) -> None:
     for game in (SPLIT, BLOCK):
         with pytest.raises(Refuted):
             played(wrong(), game)
+
+
+@pytest.mark.parametrize("timer", ["fire {0} DecisionOverdue\n" * times for times in range(3)])
+def test_a_timer_that_only_asks_a_crashed_node_is_neither_needed_nor_counted(timer: str) -> None:
+    votes = "".join(map(f"deliver coordinator -> {{0}} VoteRequest\nsync {{0}}\n{timer}\n".format, ("p1", "p2")))
+    assert played(Says(f"submit coordinator Begin\ncrash coordinator\n{votes}"), TWO_PHASE_COMMIT[0]) == (6, 6)
+
+
+def test_a_lost_game_is_not_compared_with_the_library() -> None:
+    assert "library" not in refused("\n".join(SPLIT.shortest[:-1])).partition("Look at it")[0]
