@@ -128,12 +128,13 @@ def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
         ",".join(f"{word}={value}" for word, value in own if word not in ("ticking", "wishes", "requests", *VARIANT))
     )
     casts += [figures] * all(figures[1].parameters != cast.parameters for _, cast in casts)
-    related = [Exhaustive(*made(text, "related"), CRASH) for text in RELATED.get(name, ()) if plan.proof]
+    faults = {"timeouts": 0} if name == "transactions" else CRASH  # its claims assume that a program runs only once
+    related = [Exhaustive(*made(text, "related"), faults) for text in RELATED.get(name, ()) if plan.proof]
     share = plan.events // len(casts)
     return (
         [*(_one_request(*each) for each in casts if plan.proof), *(Random(*each, 100, faults=False) for each in casts)],
         [Random(*each, share // 4) for each in casts],
-        [*(Exhaustive(*made(text), bound, proves=True) for text, bound in plan.proof), *related],
+        [*related, *(Exhaustive(*made(text), bound, proves=True) for text, bound in plan.proof)],
         [Random(*each, share * 3 // 4, first_seed=1_000) for each in casts],
     )
 
