@@ -38,14 +38,17 @@ class StandIn(Process):
 def with_stand_ins(cast: Cast, node: Address, given: Mapping[str, Any]) -> Cast:
     """The cast with stand-ins for all but this node. It claims nothing, because stand-ins keep no promises.
 
+    If a given field holds the address of another node, that node gets the new name.
     Raises ValueError for a node or a field that does not exist.
     """
     refuse_unless(node in cast.processes, f"{ALONE} names {node}; the nodes are {', '.join(cast.processes)}")
-    process = cast.fresh(node)
+    process, addresses = cast.fresh(node), list(cast.processes)
     for name, value in given.items():
         refuse_unless(name in vars(process), f"{node} has no field {name}")
+        if isinstance(value, str) and value not in addresses:
+            addresses = [value if node != each == getattr(process, name) else each for each in addresses]
         setattr(process, name, value)
-    processes = {address: process if address == node else StandIn(node) for address in cast.processes}
+    processes = {address: process if address == node else StandIn(node) for address in addresses}
     words = {ALONE: node, GIVEN: quoted(render(dict(given)))} if given else {ALONE: node}
     parameters = {**cast.parameters, **words}
     return replace(cast, processes=processes, requests=(), invariants=(), eventually=(), parameters=parameters)

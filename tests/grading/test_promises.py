@@ -78,10 +78,22 @@ def test_recursion_over_a_backlog_is_named_and_a_loop_passes():
     assert sys.getrecursionlimit() == limit
 
 
+def test_a_repeated_step_is_said_once():
+    said = failure(lambda self, numbers: sum(numbers[:4]))
+    assert said == "Mine.add fails from 0, when 1 comes, 5 times: it returned 4. Money is lost."
+
+
 def test_many_steps_are_listed_under_the_sentence():
-    first, *steps = failure(lambda self, numbers: sum(numbers[:4])).splitlines()
-    assert first == "Mine.add fails from 0, at step 5, when 1 comes: it returned 4. Money is lost."
-    assert len(steps) == 5
+    def counts(trial):
+        for number in (1, 2, 2, 2, 3, 4, 5):
+            trial.step("{number} comes", number=number)
+        trial.fail("it is wrong.")
+
+    with pytest.raises(Refuted) as refuted:
+        keeps(Adder, counts)
+    first, *steps = str(refuted.value).splitlines()
+    assert first == "Adder fails in the last of the steps below, when 5 comes: it is wrong."
+    assert [step.strip(" -") for step in steps] == ["1 comes", "2 comes, 3 times", "3 comes", "4 comes", "5 comes"]
 
 
 def test_an_error_in_the_rule_names_its_line_and_one_behind_it_is_a_crash():

@@ -28,6 +28,8 @@ from consensus_lab.scenarios.user_files import BadCast
 from consensus_lab.scenarios.user_modules import load_module
 
 PROMISES = {
+    "SendingCaller.send_request": ("00", ping.asks_for_the_seat),
+    "LearningReplica.learn_own_votes": ("04", multi_paxos.relies_on_this_ballot),
     "WaitingCaller.give_up": ("00", ping.reports_unknown),
     "PromisingParticipant.prepare": ("01", two_phase_commit.promises_on_disk),
     "RepairedCoordinator.proceed": ("02", three_phase_commit.commits_without_the_silent),
@@ -39,13 +41,24 @@ PROMISES = {
     "AnyServer.revalidate": ("16", ensemble.revalidates),
 }
 WRONG = {
+    "SendingCaller.send_request": ("ctx.send('server', Request(seat))", "this one has self.server = theatre"),
+    "LearningReplica.learn_own_votes": (
+        """
+        slot = self.applied + 1
+        while slot <= news.committed and slot in self.votes and self.votes[slot].ballot == news.ballot:
+            self.decisions[slot] = self.votes[slot].command
+            slot += 1
+        self.apply_decisions(ctx)
+        """,
+        "Slot 2 is decided already, so it needs no vote.",
+    ),
     "WaitingCaller.give_up": ("self.conclude(Unknown(overdue), ctx)", "caller sent, wrote and decided nothing. The"),
     "PromisingParticipant.prepare": (
         """
         record = Prepared(tx, undo="old", redo=tx)
         ctx.force(record), ctx.reply(Yes(tx)), ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN), self.restore(record)
         """,
-        "Prepared(T1, T0, T1) must be on disk before Yes leaves",
+        "Prepared(tx=T1, undo=T0, redo=T1) must be on disk before Yes leaves",
     ),
     "RepairedCoordinator.proceed": (
         "self.conclude(Commit(overdue.tx) if self.prepared else Abort(overdue.tx), ctx)",
@@ -97,7 +110,7 @@ def judge(rule: str, body: str, folder: Path) -> None:
     text = re.sub(place, lambda found: found[1] + code, find_lesson(number).read("exercise.py"), count=1, flags=re.S)
     file = folder / "exercise.py"
     file.write_text(text, "utf-8")
-    keeps(getattr(load_module(file), name), promise, rule=method, shrinks=60)
+    keeps(getattr(load_module(file), name), promise, rule=method)
 
 
 @pytest.mark.long
@@ -107,12 +120,25 @@ def test_a_wrong_answer_is_told_why_and_gets_a_run(rule: str, tmp_path: Path, mo
     body, why = WRONG[rule]
     with pytest.raises(Refuted) as refuted:
         judge(rule, body, tmp_path)
-    first, *_, last = str(refuted.value).splitlines()
+    first, *listed, last = str(refuted.value).splitlines()
     assert first.startswith(f"{rule} fails ")
     assert why in first
     *_, trace, _, step = shlex.split(last)
     played = replay(*load_trace(Path(trace)))
-    assert (played.diverged, played.changed, len(played.trace)) == (None, None, int(step))
+    assert (played.diverged, played.changed) == (None, None)
+    assert int(step) == (int(listed[-1].split()[0]) if listed else len(played.trace))
+    assert len(listed) <= 6
+    for number, sender, *_ in map(str.split, listed):
+        if re.fullmatch(r"[a-z]\d", sender):
+            assert str(played.trace[int(number) - 1].choice).startswith(f"deliver {sender} ")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("vote", ["told[0]", "told[-1]", "max(told, key=lambda vote: vote.ballot.number)"])
+def test_a_mistake_that_needs_two_votes_is_shown_with_three_acceptors(vote, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(Refuted, match=r"with 3 acceptors .*, when a1 sends Promise\(2\.p1, .*, then a2 sends"):
+        judge("ListeningProposer.choose_value", f"return {vote}.value if told else self.value", tmp_path)
 
 
 @pytest.mark.long

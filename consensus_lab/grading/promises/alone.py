@@ -4,7 +4,7 @@ Whole runs reach few of the situations that a rule must handle: a tenth server, 
 new ballot. Here a promise sends such messages itself, and looks at what the node does::
 
     def votes_once(trial):
-        s1 = Alone(trial, cast(trial.draw(pools.sizes) + 1, server=trial.kind), "s1")
+        s1 = Alone(trial, cast(pick(trial, (3, 2, 5)), server=trial.kind), "s1")
         turn = s1.hears("s2", RequestVote())
         s1.must(turn.receivers(Vote()) == {"s2"}, tr("The first server that asks must get the vote."))
 
@@ -14,14 +14,14 @@ fails, the same steps are played with stand-ins for the other nodes, and the scr
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
-from functools import cache
+from functools import singledispatch
+from itertools import groupby
 from typing import Any, NamedTuple, TypeVar
-
-from hypothesis import strategies as st
 
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Cast, Context, Recovered, Start
@@ -54,6 +54,7 @@ class Turn:
     written: list[Any] = field(default_factory=list)
     forced: int = 0  # how many of these writes were forced
     timers: list[Any] = field(default_factory=list)  # those that it has set
+    effects: Sequence[Effect] = ()
 
     @property
     def decided(self) -> list[Any]:
@@ -77,19 +78,22 @@ class Turn:
         return all(record in disk for disk in self.disks(message))
 
     def __str__(self) -> str:
-        receivers: dict[str, list[Address]] = {}
-        for each in self.left:
-            if each.to:
-                receivers.setdefault(short(each.message), []).append(each.to)
-        decided = [tr("decided {value}", value=short(value)) for value in self.decided]
+        """In the order in which it happened, because a message that is sent before a write does not wait for it."""
+        deeds, decided = [], self.decided
+        for _, same in groupby(self.effects, key=lambda each: (type(each), getattr(each, "message", id(each)))):
+            match effects := list(same):
+                case [Send(_, message), *_]:
+                    nodes = ", ".join(str(each.to) for each in effects if isinstance(each, Send))
+                    deeds.append(tr("sent {message} to {nodes}", message=short(message), nodes=nodes))
+                case [Append(record)] if self.sent() and not self.forced:
+                    deeds.append(tr("wrote {record} without forcing it", record=short(record)))
+                case [Force(record) | Append(record)]:
+                    deeds.append(tr("wrote {record}", record=short(record)))
+                case [Decide(value)] if len(decided) <= 2:
+                    deeds.append(tr("decided {value}", value=short(value)))
         if len(decided) > 2:
-            last = short(self.decided[-1])
-            decided = [tr("decided {count} values, the last of them {value}", count=len(decided), value=last)]
-        deeds = [
-            *(tr("sent {message} to {nodes}", message=text, nodes=", ".join(to)) for text, to in receivers.items()),
-            *decided,
-            *(tr("wrote {record}", record=short(record)) for record in self.written),
-        ]
+            last = short(decided[-1])
+            deeds.append(tr("decided {count} values, the last of them {value}", count=len(decided), value=last))
         more = ["…"] if len(deeds) > MOST_TOLD else []
         return tr("; ").join([*deeds[:MOST_TOLD], *more]) or tr("sent, wrote and decided nothing")
 
@@ -102,18 +106,20 @@ class Alone:
     """
 
     def __init__(self, trial: Trial | None, cast: Cast, me: Address, *, slow: bool = False, **given: Any) -> None:
-        self.me, self.others = me, [address for address in cast.addresses if address != me]
+        self._cast = with_stand_ins(cast, me, given)
+        self.me, self.others = me, [address for address in self._cast.addresses if address != me]
         self.journal: list[Any] = []
         self.timers: dict[Any, float] = {}  # those that run, with their longest time
         self.to_itself: list[Any] = []  # messages in flight
         self.turn = Turn()  # the last one
+        self.wording: Callable[[Any, Address], str] = sending
         self._trial, self._slow, self._tells = trial, slow, trial is not None
-        self._cast = with_stand_ins(cast, me, given)
         self._forced = self._synced = 0
         self._script: list[tuple[str, Any]] = []
         self.process: Any = self._cast.fresh(me)
         if trial is not None:
             trial.show(self._story)
+            trial.clock = lambda: len(self._script)
         self._run(me, Start())
 
     # -- what happens to it --------------------------------------------------------------------------------------------
@@ -127,7 +133,7 @@ class Alone:
         if sender != CLIENT:
             self._script.append((f"deliver {sender} -> {self.me}", message))
         if (trial := self._trial) and self._tells:
-            trial.step("{sender} sends {message}", sender=sender, message=Short(message))
+            trial.step(Short(message, lambda message: self.wording(message, sender)))
         return self._run(sender, message)
 
     def hears_itself(self) -> None:
@@ -177,14 +183,14 @@ class Alone:
         if found != expected and (trial := self._trial):
             if isinstance(found, dict) and isinstance(expected, dict) and (differ := _differences(found, expected)):
                 trial.fail(
-                    "in self.{name} it left {found}, and not {expected}. The other entries are right. {why}",
+                    "afterwards self.{name} has {found}, but should have {expected}. The rest is right. {why}",
                     name=name,
                     found=short(differ[0]),
                     expected=short(differ[1]),
                     why=why,
                 )
             values = {"name": name, "found": short(found), "expected": short(expected)}
-            trial.fail("it left self.{name} = {found}, and not {expected}. {why}", why=why, **values)
+            trial.fail("afterwards self.{name} is {found}, but should be {expected}. {why}", why=why, **values)
 
     def still_is(self, before: Any, why: str) -> None:
         """Fail unless every field is as in this earlier clone. What a student keeps in other attributes is free."""
@@ -225,15 +231,22 @@ class Alone:
     def _run(self, sender: Address, message: Any) -> Turn:
         ctx = Context(self.me, sender)
         self.process.receive(message, ctx)
-        self.turn = Turn()
+        self.turn = Turn(effects=ctx.effects)
         for effect in ctx.effects:
             self._perform(effect)
         for each in self.turn.left:
             if each.to and each.to not in (CLIENT, self.me, *self.others):
-                self.must(False, tr("There is no node {address}.", address=each.to))
+                self.must(False, self._no_node(each))
         if not self._slow:
             self._sync()
         return self.turn
+
+    def _no_node(self, sent: Left) -> str:
+        if sent.message in self.others:
+            return tr("The arguments are swapped: the address comes first, and then the message.")
+        known = [f"self.{name} = {value}" for name, value in vars(self.process).items() if value in self.others]
+        unknown = "There is no node {address} here. Names differ from case to case, and this one has {nodes}."
+        return tr(unknown, address=sent.to, nodes=", ".join(known or self.others))
 
     def _perform(self, effect: Effect) -> None:
         match effect:
@@ -270,48 +283,66 @@ class Alone:
 
 def pick(trial: Trial, options: Sequence[T]) -> T:
     """One of these. A failing case shrinks towards the first, and an option that stands twice comes twice as often."""
-    return options[trial.draw(_index(len(options)))]
+    return options[trial.option(len(options), sys._getframe(1))]
 
 
 def shuffled(trial: Trial, items: Iterable[T]) -> list[T]:
     """These in any order."""
-    rest = list(items)
-    return [rest.pop(trial.draw(_index(len(rest)))) for _ in range(len(rest))]
+    rest, caller = list(items), sys._getframe(1)
+    return [rest.pop(trial.option(len(rest), caller)) for _ in range(len(rest))]
 
 
 def subset(trial: Trial, items: Iterable[T]) -> list[T]:
     """Some of these in any order. None and all come as often as any other number."""
-    rest = list(items)
-    return [rest.pop(trial.draw(_index(len(rest)))) for _ in range(trial.draw(_index(len(rest) + 1)))]
+    rest, caller = list(items), sys._getframe(1)
+    return [rest.pop(trial.option(len(rest), caller)) for _ in range(trial.option(len(rest) + 1, caller))]
 
 
-@cache
-def _index(count: int) -> st.SearchStrategy[int]:
-    return st.sampled_from(range(count))
+def up_to(trial: Trial, most: int) -> int:
+    """This number, which a failing case may lower as far as 1."""
+    return 1 + trial.option(most, sys._getframe(1), at_first=most - 1)
+
+
+def sending(message: Any, sender: Address) -> str:
+    return tr("{sender} sends {message}", sender=sender, message=short(message))
 
 
 class Short(NamedTuple):
     """A value that is written only if its case fails."""
 
     value: Any
+    wording: Callable[[Any], str] | None = None
 
     def __str__(self) -> str:
-        return short(self.value)
+        return (self.wording or short)(self.value)
 
 
+@singledispatch
 def short(value: Any) -> str:
     """A value as the handouts write it: ``Accept(9.p1, red)``. A ballot or a zxid has a dot."""
     if isinstance(value, Enum):
         return value.name
     if is_dataclass(value) and not isinstance(value, type):
-        return f"{type(value).__name__}({', '.join(short(getattr(value, part.name)) for part in fields(value))})"
+        return _with_fields(value, [part.name for part in fields(value)])
     if isinstance(value, dict):
         return f"{{{_listed([f'{short(key)}: {short(item)}' for key, item in value.items()])}}}"
     if not isinstance(value, tuple | list):
         return render(value)
-    if len(getattr(value, "_fields", ())) == 2 and "" not in value:
+    names = getattr(value, "_fields", ())
+    if len(names) == 2 and "" not in value:
         return ".".join(map(str, value))
-    return f"{type(value).__name__ if hasattr(value, '_fields') else ''}({_listed([*map(short, value)])})"
+    return _with_fields(value, names) if names else f"({_listed([*map(short, value)])})"
+
+
+def _with_fields(value: Any, names: Sequence[str]) -> str:
+    """Fields have their names where a reader could mix them up: among three or more, and in a pair of numbers."""
+    parts = {name: short(getattr(value, name)) for name in names}
+    is_unclear = len(parts) > 2 or sum(text[:1].isdigit() for text in parts.values()) > 1
+    named = (
+        f"{name}={text}" if is_unclear and not text.lower().startswith(f"{name}(") else text
+        for name, text in parts.items()
+    )
+    return f"{type(value).__name__}({', '.join(named)})"
 
 
 def _listed(items: list[str]) -> str:

@@ -50,6 +50,7 @@ from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Ref
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises import HYPOTHESIS
+from consensus_lab.grading.promises.smallest import Failed, Plan, smallest
 from consensus_lab.grading.promises.trial import Broken, Trial, brief
 from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.language.sentences import tr
@@ -103,6 +104,8 @@ def keeps(
         judge()
     if search.smallest is not None:
         trial, error = search.smallest
+        if search.only_picks(trial, error):
+            trial, error = smallest(search.smallest, search.planned, 3 * shrinks)  # these tries are cheaper
         raise trial.failure(error) from None
 
 
@@ -152,7 +155,7 @@ class _Search:
         self, kind: type, rule: str, promise: Callable[..., object], pools: dict[str, SearchStrategy[Any]], shrinks: int
     ) -> None:
         self.kind, self.rule, self.promise, self.pools, self.shrinks = kind, rule, promise, pools, shrinks
-        self.smallest: tuple[Trial, BaseException] | None = None
+        self.smallest: Failed | None = None
 
     def judge(self, data: st.DataObject) -> None:
         self.shrinks -= self.smallest is not None
@@ -165,9 +168,22 @@ class _Search:
             return
         self.smallest = trial, error
         # A Refuted has just written its trace, so the search may end here, but not after a case that passed.
-        if self.shrinks < 0 or _is_final(error):
+        if self.shrinks < 0 or _is_final(error) or self.only_picks(trial, error):
             raise _Enough
         raise _Failed
+
+    def only_picks(self, trial: Trial, error: BaseException) -> bool:
+        """Whether `smallest` takes this failure over from hypothesis."""
+        return bool(trial.picked) and not (self.pools or trial.drawn or isinstance(error, Refuted) or _is_final(error))
+
+    def planned(self, plan: Plan) -> Failed | None:
+        """Play the case with these picks. After an endless loop nothing is played, because each would take as long."""
+        trial = Trial(self.kind, self.rule, _no_draw, plan)
+        with suppress(HypothesisException):  # with other picks it may draw from a pool
+            if self.shrinks >= 0 and (error := _tried(self.promise, trial, {})):
+                self.shrinks = -1 if _is_final(error) else self.shrinks
+                return (trial, error) if self.only_picks(trial, error) else None
+        return None
 
 
 def _is_final(error: BaseException) -> bool:

@@ -88,7 +88,8 @@ counts = numbers()
 """Versions and counters: from 0 to the largest int of Java."""
 ints = numbers(-INT_MAX - 1, INT_MAX)
 longs = numbers(-LONG_MAX - 1, LONG_MAX)
-sizes = one_of((1, 2, 3, 4, 5, 6, 7, 10, 11))
+NODES = (1, 2, 3, 4, 5, 6, 7, 10, 11)
+sizes = one_of(NODES)
 """How many nodes, clients or servers there are: even numbers and 1, too."""
 
 node_names = names("n")

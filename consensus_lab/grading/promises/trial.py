@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import re
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import cache
 from itertools import groupby
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from types import FrameType
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
-from hypothesis.strategies import SearchStrategy
+from hypothesis.strategies import SearchStrategy, sampled_from
 
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.grading.findings import (
@@ -34,24 +37,37 @@ from consensus_lab.sim.trace_files import command
 T = TypeVar("T")
 LONGEST = 60
 """Characters of a value in a sentence."""
-MOST_IN_A_SENTENCE = 4
-"""With more steps than these, the first sentence has only the last, and all are listed under it."""
+MOST_IN_A_SENTENCE, LONGEST_STEPS = 4, 130
+"""With more steps or characters than these, the first sentence has only the last, and all are listed under it."""
 
-Sentence = tuple[str, dict[str, object]]
+Sentence = tuple[object, dict[str, object]]
 
 
 class Broken(BaseException):
     """A promise does not hold. It is no Exception, so that no `except` of the student or the server swallows it."""
 
 
-class Trial:
-    """What a promise is given. `kind` is the student's class."""
+class Picked(NamedTuple):
+    """Which option was taken at a place in the code of a promise."""
 
-    def __init__(self, kind: type, rule: str, draw: Callable[[SearchStrategy[Any]], Any]) -> None:
+    place: str
+    option: int
+
+
+class Trial:
+    """What a promise is given. `kind` is the student's class. With a `plan`, its picks are not drawn, but repeated."""
+
+    def __init__(
+        self, kind: type, rule: str, draw: Callable[[SearchStrategy[Any]], Any], plan: Sequence[Picked] | None = None
+    ) -> None:
         self.kind: Any = kind
         self.rule = rule
         self.printed = ""
-        self._draw = draw
+        self.picked: list[Picked] = []
+        self.drawn: list[Any] = []  # from pools
+        self.clock: Callable[[], int] | None = None  # how many steps the run of this case has so far
+        self._draw, self._plan = draw, None if plan is None else list(plan)
+        self._numbers: list[int] = []  # of the steps, in that run
         self._case: Sentence = ("", {})
         self._steps: list[Sentence] = []
         self._story: Callable[[], tuple[Cast, str] | None] | None = None
@@ -59,15 +75,33 @@ class Trial:
     def draw(self, pool: SearchStrategy[T]) -> T:
         """One more value, which may depend on what has happened so far."""
         value: T = self._draw(pool)
+        self.drawn.append(value)
         return value
+
+    def option(self, count: int, caller: FrameType, at_first: int | None = None) -> int:
+        """The index of one of so many options, for `pick` and its like. A plan that has run out takes the first."""
+        place = f"{caller.f_code.co_qualname}:{caller.f_lineno}:{caller.f_lasti}"
+        if self._plan is None:
+            option: int = self._draw(_indices(count)) if at_first is None else at_first
+        else:
+            at = next((at for at, each in enumerate(self._plan) if each.place == place), None)
+            option = 0 if at is None else min(self._plan.pop(at).option, count - 1)
+        self.picked.append(Picked(place, option))
+        return option
+
+    @property
+    def length(self) -> int:
+        """How many steps a student would have to read."""
+        return len(self._steps)
 
     def given(self, case: str, /, **values: object) -> None:
         """Say the case, so that it can follow "RULE fails": ``with 3 servers``, ``for the path /a``."""
         self._case = case, values
 
-    def step(self, step: str, /, **values: object) -> None:
-        """Say what happens next, as a clause: ``c1 deletes /a``."""
+    def step(self, step: object, /, **values: object) -> None:
+        """Say what happens next, as a clause: ``c1 deletes /a``. It becomes text only if the case fails."""
         self._steps.append((step, values))
+        self._numbers.append(self.clock() if self.clock else 0)
 
     def show(self, story: Callable[[], tuple[Cast, str] | None]) -> None:
         """Give a cast and a script that play this case, or None. `story` is called only for the smallest failure."""
@@ -110,17 +144,25 @@ class Trial:
 
     def _when(self) -> str:
         case, steps = _formatted(self._case), [_formatted(step) for step in self._steps]
-        if len(steps) > MOST_IN_A_SENTENCE:
-            when = tr("at step {step}, when {last}", step=len(steps), last=steps[-1])
+        if self._is_long():
+            when = tr("in the last of the steps below, when {last}", last=steps[-1])
         else:
             when = tr("when {steps}", steps=tr(", then ").join(_counted(steps))) if steps else ""
         if case and when:
             return tr("{case}, {steps}", case=case, steps=when)
         return case or when or tr("before the first step")
 
+    def _is_long(self) -> bool:
+        steps = list(_counted([*map(_formatted, self._steps)]))
+        return len(steps) > MOST_IN_A_SENTENCE or (len(steps) > 1 and sum(map(len, steps)) > LONGEST_STEPS)
+
     def _listed(self) -> Iterator[str]:
-        if len(self._steps) > MOST_IN_A_SENTENCE:
-            yield from (f"{number:>4}  {_formatted(step)}" for number, step in enumerate(self._steps, 1))
+        """The steps have the numbers that the screen gives them, or none: a second way to count would mislead."""
+        steps = zip(self._numbers, map(_formatted, self._steps), strict=True) if self._is_long() else ()
+        for step, same in groupby(steps, key=lambda each: each[1]):
+            numbers = [number for number, _ in same]
+            told = list(_counted([step] * len(numbers)))
+            yield from (f"{at or '-':>4}  {text}" for at, text in zip(numbers[-len(told) :], told, strict=True))
 
     def _printed(self) -> Iterator[str]:
         if self.printed:
@@ -153,7 +195,13 @@ class Trial:
                     perform(stage, beats)
             steps = tuple(stage.steps)
             kept = Finding(headline, "", cast, picker, steps, kind=NotWritten).keep()  # this kind adds no rule's name
-            yield tr(LOOK, command=command(kept, len(steps)))
+            last = self._numbers[-1] if self.clock and self._is_long() else len(steps)
+            yield tr(LOOK, command=command(kept, min(last, len(steps))))
+
+
+@cache
+def _indices(count: int) -> SearchStrategy[int]:
+    return sampled_from(range(count))
 
 
 def brief(value: object) -> str:
@@ -172,4 +220,5 @@ def _counted(steps: list[str]) -> Iterator[str]:
 
 
 def _formatted(sentence: Sentence) -> str:
-    return tr(sentence[0], **sentence[1]) if sentence[0] else ""
+    text = tr(str(sentence[0]), **sentence[1]) if sentence[0] else ""
+    return re.sub(r"^(with 1 (server|acceptor))s", r"\1", text)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled
+from consensus_lab.grading.promises.alone import Alone, Short, pick, sending, short, shuffled
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Context
 from consensus_lab.language.sentences import tr
@@ -24,6 +24,17 @@ from consensus_lab.protocols.election.peer import Peer
 LOOKING = State.LOOKING
 NEIGHBOURS = ((0, 1, 2), (1, 2, 3), (2, 9, 10), (255, 256, 257))
 """Numbers for the epochs and counters of one case. With only three of them, votes are often equal in some parts."""
+
+
+def _in_words(message: Any, node: Address) -> str:
+    """A server that has a leader is not compared by its log, so that is left out."""
+    if not isinstance(message, Notification):
+        return tr("it loses its leader") if isinstance(message, LeaderLost) else sending(message, node)
+    said = {"node": node, "round": message.election_epoch}
+    if message.state is LOOKING:
+        return tr("{node} is LOOKING in round {round} and sends {vote}", vote=short(message.vote), **said)
+    settled = "{node} says {state} (leader {leader}, round {round})"
+    return tr(settled, state=message.state.name, leader=address_of(message.vote.sid), **said)
 
 
 def _vote(trial: Trial, sid: int, numbers: tuple[int, ...]) -> Vote:
@@ -105,6 +116,7 @@ class _Election:
             Alone(who, election.cast(size, peer=kind, **disks), me, logical_clock=self.round - 1)
             for who, kind in ((trial, trial.kind), (None, None))
         )
+        self.node.wording = _in_words
         trial.given(
             "with {count} servers, at {node} in round {round} with its own {vote}",
             count=size,
@@ -213,19 +225,19 @@ def believes_the_leader_itself(trial: Trial) -> None:
         heard = votes[sender]
         note = votes.get(leader)
         due = heard.election_epoch == both.round if leader == node.me else bool(note and note.state is State.LEADING)
-        # A long list is cut, so the entries that decide stand first: the leader's own, and any other that says LEADING.
-        shown = dict(sorted(votes.items(), key=lambda entry: (entry[0] != leader, entry[1].state is not State.LEADING)))
-        trial.given("at {node} in round {round}, with {votes}", node=node.me, round=both.round, votes=Short(shown))
+        said = Short(votes, lambda votes: tr("; ").join(_in_words(votes[other], other) for other in sorted(votes)))
+        case = "at {node} in round {round}, asked whether {leader} leads, when {votes}"
+        trial.given(case, node=node.me, round=both.round, leader=leader, votes=said)
         answer = bool(node.process.check_leader(heard, votes, Context(node.me, sender)))
         if answer != due:
             with node.quietly():
                 for other in sorted(votes, key=lambda other: other == sender):
                     node.hears(other, votes[other])
             if leader == node.me:
-                why = tr("Nobody else can confirm that it leads, so it must believe it exactly in its own round.")
+                why = tr("The others name this server itself, which it must believe only if they are in its round.")
             else:
                 why = tr(
-                    "It must believe in {node} exactly if that has said LEADING. Others may not know of a crash.",
+                    "Only a LEADING from {node} itself proves that it leads, because its followers may miss its crash.",
                     node=leader,
                 )
                 why = why if note else f"{tr('{node} has said nothing.', node=leader)} {why}"
@@ -257,7 +269,7 @@ def joins_a_confirmed_leader(trial: Trial) -> None:
         else:
             why = tr("A quorum supports this leader, and it is confirmed. The server must stop looking.")
         both.agree("leader", why)
-        both.agree("logical_clock", tr("With their leader it takes over the round of the others, and only then."))
+        both.agree("logical_clock", tr("It adopts the others' round when it joins their leader, and not before."))
         both.agree("current", tr("It must settle on the vote that the others have sent."))
         node.must(node.turn.decided == library.turn.decided, tr("It must announce its leader once, with their round."))
         rounds = {each.election_epoch for each in node.process.recvset.values()}

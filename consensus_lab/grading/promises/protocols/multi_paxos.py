@@ -6,9 +6,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset, up_to
 from consensus_lab.grading.promises.backlog import LONG
-from consensus_lab.grading.promises.protocols.paxos import NUMBERS, ballots
+from consensus_lab.grading.promises.protocols.multi_paxos_wording import in_words, vote_in_words, without_a_vote
+from consensus_lab.grading.promises.protocols.paxos import ballots
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
@@ -46,18 +47,20 @@ COMMANDS: tuple[Command, ...] = (RED, BLUE, NOOP, Request("c1", 2, Get("x")))
 
 
 def last_server(trial: Trial, size: int = 3, clients: int = 0, **parameters: Any) -> Alone:
-    return Alone(trial, cast(size, clients, wishes=(), server=trial.kind, **parameters), f"s{size}")
+    node = Alone(trial, cast(size, clients, wishes=(), server=trial.kind, **parameters), f"s{size}")
+    node.wording = in_words
+    return node
 
 
 def _servers(node: Alone) -> list[Address]:
     return [other for other in node.others if other.startswith("s")]
 
 
-def stands(node: Alone) -> Ballot:
-    """Let the server ask for promises in a ballot above all that the cases use, and count its own."""
+def stands(node: Alone, above: int = 1) -> Ballot:
+    """Let the server ask for promises in a ballot above this number, and count its own."""
     with node.quietly():
         if _servers(node):
-            node.hears("s1", Nack(Ballot(1, node.me), Ballot(NUMBERS[-1], "s1")))
+            node.hears("s1", Nack(Ballot(1, node.me), Ballot(above, "s1")))
             node.fires(LeaderSilent())
         node.hears_itself()
     ballot: Ballot = node.process.ballot
@@ -72,12 +75,12 @@ def proposes_the_highest_votes(trial: Trial) -> None:
     earlier = ballots(trial, 3, ("s1", "s2"))
     proposals = [
         [Accept(each, slot, pick(trial, COMMANDS), pick(trial, range(slot))) for each in earlier]
-        for slot in (1, 2, 3, 4)
+        for slot in range(1, up_to(trial, 4) + 1)
     ]
     own = [vote for row in proposals if (vote := pick(trial, (None, None, *row)))]
     for vote in sorted(own, key=lambda vote: vote.ballot):
         node.hears(vote.ballot.proposer, vote)
-    ballot, reported, applied = stands(node), own, node.process.applied
+    ballot, reported, applied = stands(node, earlier[-1].number), own, node.process.applied
     for server in shuffled(trial, _servers(node))[: size // 2]:
         votes = tuple(vote for row in proposals if (vote := pick(trial, (None, *row))))
         node.hears(server, Promise(ballot, votes, None))
@@ -96,20 +99,24 @@ def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[Accept], ap
             "its command must be proposed. Without a vote, NOOP fills the slot.",
             command=Short(proposed.get(slot)),
             slot=slot,
-            vote=Short(highest),
+            vote=Short(highest, vote_in_words if highest else None),
         )
 
 
-def _applies(node: Alone, log: Sequence[Command], before: int, least: int, most: int, why: str = "") -> int:
+def _applies(
+    trial: Trial, node: Alone, log: Sequence[Command], before: int, least: int, most: int, why: str = ""
+) -> int:
     """In its last step the server has applied the log after `before`, up to a slot within these limits. Returns it."""
     last = before + len(node.turn.decided)
+    order = why or tr("All replicas must apply the chosen commands once and in order.")
     for slot, decided in enumerate(node.turn.decided, before + 1):
         due = Chosen(slot, log[slot - 1]) if slot <= len(log) else None
-        if decided != due:
-            what = tr("It applied {found}, but the log has {due} there.", found=Short(decided), due=Short(due))
-            node.must(False, f"{what} {why or tr('All replicas must apply the chosen commands once and in order.')}")
-    node.must(last <= most, tr("It cannot know yet that slot {slot} is chosen.", slot=last))
-    node.must(last >= least, tr("It knows the chosen commands up to slot {slot}, and must apply them now.", slot=least))
+        other = "it applied {found}, but the next chosen command is {due}. {why}"
+        trial.require(decided == due, other, found=Short(decided), due=Short(due), why=order)
+    trial.require(last <= most, "it applied slot {slot}, but cannot know yet that this slot is chosen.", slot=most + 1)
+    if last < least:
+        stops = "it has not applied slot {slot}, although it knows the chosen commands up to slot {least}.{cause}"
+        trial.fail(stops, slot=last + 1, least=least, cause=without_a_vote(node.process, before) if why else "")
     node.has("applied", last, tr("It must be the last slot that was applied."))
     return last
 
@@ -138,8 +145,8 @@ class _Leaders:
 
     def in_any_order(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
         """Their messages arrive in any order, or never."""
-        for number in range(12):
-            ballot, slot = pick(trial, self.ballots[: 1 + number // 3][-2:]), pick(trial, (1, 2, 3, 4, 0, 0))
+        for leaders in sorted([1, 2, 3, 4] * up_to(trial, 3)):
+            ballot, slot = pick(trial, self.ballots[:leaders][-2:]), pick(trial, (1, 2, 3, 4, 0, 0))
             yield self.news(ballot, slot, pick(trial, range(self.knows[ballot] + 1)))
 
     def slot_by_slot(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
@@ -162,7 +169,8 @@ class _Leaders:
 
 def relies_on_this_ballot(trial: Trial) -> None:
     """Votes in the ballot of the news are applied as far as they are chosen, and no other command ever is."""
-    messages, slots = pick(trial, ((_Leaders.in_any_order, 4), (_Leaders.slot_by_slot, 6)))
+    messages, slots = pick(trial, ((_Leaders.in_any_order, 4), (_Leaders.slot_by_slot, 0)))
+    slots = slots or up_to(trial, 6)
     node, leaders = last_server(trial, 4, snapshot_every=pick(trial, (0, 0, 2))), _Leaders(trial, slots)
     learns(trial, node, leaders.log, messages(leaders, trial))
 
@@ -172,7 +180,7 @@ def learns(trial: Trial, node: Alone, log: Sequence[Command], messages: Iterable
     votes: dict[int, Ballot] = {}
     chosen: set[int] = set()  # the slots of which it was told that they are chosen
     applied = 0
-    why = tr("Only a vote in the ballot of the news is sure to be for the chosen command.")
+    why = tr("A vote from another ballot than the sender's may be for a command that was never chosen.")
     for news in messages:
         sure = {*range(1, applied + 1), *node.process.decisions}
         if isinstance(news, Decisions):
@@ -184,7 +192,7 @@ def learns(trial: Trial, node: Alone, log: Sequence[Command], messages: Iterable
             chosen.update(range(1, news.committed + 1))
             sure.update(slot for slot, ballot in votes.items() if ballot == news.ballot and slot <= news.committed)
             node.hears(news.ballot.proposer, news)
-        applied = _applies(node, log, applied, _before_the_gap(sure), _before_the_gap(chosen), why)
+        applied = _applies(trial, node, log, applied, _before_the_gap(sure), _before_the_gap(chosen), why)
         for known, command in node.process.decisions.items():
             is_chosen = known in chosen and command == log[known - 1]
             trial.require(
@@ -207,7 +215,7 @@ def applies_in_order(trial: Trial) -> None:
         commands = tuple(log[first - 1 :][: pick(trial, (1, 2, 3, len(log)))])
         node.hears("s1", Decisions(first, commands, len(log)))
         known.update(range(first, first + len(commands)))
-        applied = _applies(node, log, applied, _before_the_gap(known), _before_the_gap(known))
+        applied = _applies(trial, node, log, applied, _before_the_gap(known), _before_the_gap(known))
         kept = {slot: log[slot - 1] for slot in known if slot > node.process.snapshot.slot}
         node.has("decisions", kept, tr("Applied commands must stay there, because other replicas ask for them."))
     node.hears("s2", CatchUp(1))
@@ -223,7 +231,7 @@ def catches_up(trial: Trial, votes: bool, count: int = LONG) -> None:
         if not votes:
             node.hears("s1", Decisions(2, tuple(log[1:]), count))
     node.hears("s1", Commit(ballot, count) if votes else Decisions(1, (NOOP,), count))
-    _applies(node, log, 0, count, count)
+    _applies(trial, node, log, 0, count, count)
 
 
 @dataclass
@@ -366,7 +374,7 @@ class _Reads:
 def reads_are_fresh(trial: Trial) -> None:
     """A read is answered after a round of its own and the recovered slots, and then without fail."""
     reads = _Reads(trial)
-    for number in range(1, 11):
+    for number in range(1, up_to(trial, 10) + 1):
         what = pick(trial, ("read", "deliver", "deliver", "read", "deliver", "lose", "write"))
         if what == "read":
             client = pick(trial, ("c1", "c2", "c4"))

@@ -38,7 +38,7 @@ def proposes_after(trial: Trial, votes: tuple[Accept, ...]) -> None:
     size = 2 * len(votes) + 1
     trial.given("with {count} servers", count=size)
     node = last_server(trial, size)
-    ballot = stands(node)
+    ballot = stands(node, NEWEST.number)
     for server, vote in zip(node.others, votes, strict=False):
         node.hears(server, Promise(ballot, (vote,), None))
     proposes_for_each_slot(trial, node, list(votes), 0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset, up_to
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
@@ -39,10 +39,10 @@ def _requests(trial: Trial, node: Alone) -> Iterator[tuple[Prepare | Accept, Bal
     """Deliver requests in any order, with crashes between them. Yields each with the promise and the vote before it."""
     proposals = [Accept(ballot, pick(trial, VALUES)) for ballot in ballots(trial, 5)]
     promised, accepted = BOTTOM, None
-    for number in range(10):
+    for known in sorted([2, 3, 4, 5, 6] * up_to(trial, 2)):
         if pick(trial, (False,) * 7 + (True,)):
             node.restarts()
-        proposal = pick(trial, proposals[: 2 + number // 2])  # or the highest would come early, and refuse all others
+        proposal = pick(trial, proposals[:known])  # or the highest would come early, and refuse all others
         requests: tuple[Prepare | Accept, ...] = Prepare(Ballot(*proposal.ballot)), proposal
         request = pick(trial, requests)
         node.hears(proposal.ballot.proposer, request)
@@ -90,7 +90,11 @@ def acceptor_keeps_its_word(trial: Trial) -> None:
         node.must(isinstance(request, Prepare) or turn.forced <= 1, why)
         node.must(
             (repeated and not answers) or (set(answers) == {answer} and turn.receivers(answer) >= receivers),
-            tr("No promise forbids it, so {nodes} must get {answer}.", nodes=Short(receivers), answer=Short(answer)),
+            tr(
+                "No promise forbids it, so {nodes} must get {answer}.",
+                nodes=", ".join(sorted(receivers)),
+                answer=Short(answer),
+            ),
         )
         vote = request if isinstance(request, Accept) else accepted
         for after_a_crash in map(node.restored, turn.disks(answer)[:1]):
@@ -104,10 +108,8 @@ def proposes_the_highest_vote(trial: Trial) -> None:
     size, own = pick(trial, (3, 1, 2, 4, 5, 7, 9, 10, 11)), pick(trial, VALUES)
     trial.given("with {count} acceptors and the client's value {value}", count=size, value=Short(own))
     node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
-    acceptors = _outbid(node, own)
+    acceptors = _begins(node, own)
     for _ in range(3):
-        with node.quietly():
-            node.fires(Overdue())
         votes = [None, *(Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
         reported = {acceptor: pick(trial, votes) for acceptor in shuffled(trial, acceptors)[: size // 2 + 1]}
         _proposes(node, reported, own)
@@ -122,26 +124,28 @@ def proposes_after(trial: Trial, votes: tuple[Accept | None, ...]) -> None:
     size = 2 * len(votes) - 1
     trial.given("with {count} acceptors and the client's value {value}", count=size, value="green")
     node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
-    acceptors = _outbid(node, "green")
-    with node.quietly():
-        node.fires(Overdue())
+    acceptors = _begins(node, "green")
     _proposes(node, dict(zip(acceptors, votes, strict=False)), "green")
 
 
-def _outbid(node: Alone, own: object) -> list[str]:
-    """Let a proposer learn of a ballot above all that the cases use. Returns the acceptors."""
+def _begins(node: Alone, own: object) -> list[str]:
+    """Give a proposer its client's value. Returns the acceptors."""
     with node.quietly():
         node.hears(CLIENT, Propose(own))
-        node.hears("a1", Nack(node.process.ballot, Ballot(NUMBERS[-1], "p2")))
     return [other for other in node.others if other.startswith("a")]
 
 
 def _proposes(node: Alone, reported: dict[str, Accept | None], own: object) -> None:
+    highest = max(filter(None, reported.values()), key=lambda vote: vote.ballot, default=None)
+    with node.quietly():  # its next ballot must be above all votes
+        if highest and highest.ballot > node.process.ballot:
+            node.hears("a1", Nack(node.process.ballot, highest.ballot))
+        node.fires(Overdue())
     ballot = node.process.ballot
     for acceptor, vote in reported.items():
         node.hears(acceptor, Promise(ballot, vote))
     proposed = set(node.turn.sent(Accept))
-    if highest := max(filter(None, reported.values()), key=lambda vote: vote.ballot, default=None):
+    if highest:
         why = tr("The highest vote is {vote}. It may be chosen already, so it must be proposed.", vote=Short(highest))
         node.must(proposed == {Accept(ballot, highest.value)}, why)
     else:

@@ -11,27 +11,30 @@ from consensus_lab.protocols.ping import cast
 from consensus_lab.protocols.ping.messages import AnswerOverdue, Book, Booked, Done, Refused, Request, Unknown
 
 SEATS = ("A1", "A2", "A10", "B1", "a1", "Z9", "A", " A1", "A1 ", *pools.LIKE_NOTHING[:4], "")
+SERVERS = ("server", "theatre")
 FEW_SEATS: tuple[list[str], ...] = (["A1", "A2"], ["", "A1"], [])
 
 
 def asks_for_the_seat(trial: Trial) -> None:
     """Each wish of the client becomes one request, and the answer is awaited."""
-    caller = Alone(trial, cast(caller=trial.kind), "caller")
+    server = pick(trial, SERVERS)
+    caller = Alone(trial, cast(caller=trial.kind), "caller", server=server)
     for _ in range(3):
         seat = pick(trial, SEATS)
         turn = caller.hears(CLIENT, Book(seat))
         caller.must(
-            turn.sent() == turn.sent(to="server") == [Request(seat)],
+            turn.sent() == turn.sent(to=server) == [Request(seat)],
             tr("The server must get one Request({seat}), or it cannot book what the client wants.", seat=seat),
         )
         caller.must(not turn.decided, tr("No answer has come yet, so there is nothing to tell the client."))
-        turn = caller.hears("server", pick(trial, (Done, Refused))(seat))
+        turn = caller.hears(server, pick(trial, (Done, Refused))(seat))
         caller.must(turn.decided, tr("The answer has come, and the client must hear of it."))
 
 
 def reports_unknown(trial: Trial) -> None:
     """The client hears Unknown, and nothing else for this wish."""
-    caller = Alone(trial, cast(caller=trial.kind), "caller")
+    server = pick(trial, SERVERS)
+    caller = Alone(trial, cast(caller=trial.kind), "caller", server=server)
     for _ in range(3):
         seat = pick(trial, SEATS)
         caller.hears(CLIENT, Book(seat))
@@ -42,7 +45,7 @@ def reports_unknown(trial: Trial) -> None:
         )
         caller.must(not turn.sent() and not caller.timers, tr("The call is over, so it must not ask or wait again."))
         if pick(trial, (False, True)):
-            turn = caller.hears("server", pick(trial, (Done, Refused))(seat))
+            turn = caller.hears(server, pick(trial, (Done, Refused))(seat))
             caller.must(not turn.decided, tr("The client has its result already. self.conclude tells it only once."))
 
 

@@ -9,6 +9,7 @@ from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.alone import Alone, pick, shuffled, subset
 from consensus_lab.grading.promises.protocols.two_phase_commit import (
     COORDINATOR,
+    COORDINATORS,
     TRANSACTIONS,
     begun,
     concluded,
@@ -38,7 +39,7 @@ from consensus_lab.protocols.three_phase_commit.messages import (
 
 
 def _after_all_votes(trial: Trial) -> tuple[Alone, str]:
-    node = Alone(trial, cast(trial.draw(pools.sizes), coordinator=trial.kind), COORDINATOR)
+    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx, order = begun(trial, node), shuffled(trial, node.others)
     for voter in (*order[1:], order[0]):
         node.hears(voter, Yes(tx))
@@ -77,14 +78,14 @@ def commits_without_the_silent(trial: Trial) -> None:
 
 def _voted(trial: Trial, *, knows: bool, variant: str = "skeen", size: int = 0) -> tuple[Alone, str]:
     """A participant that has voted yes. If it `knows`, it has received PreCommit. Without a `size`, that is drawn."""
-    players = cast(size or trial.draw(pools.sizes), variant=variant, participant=trial.kind)
+    players = cast(size or pick(trial, pools.NODES), variant=variant, participant=trial.kind)
     tx = TRANSACTIONS[0] if size else pick(trial, TRANSACTIONS)
     me = "p1" if variant == "termination" else pick(trial, players.addresses[1:])
-    node = Alone(trial, players, me, tx=tx)
+    node = Alone(trial, players, me, tx=tx, coordinator=COORDINATOR if size else pick(trial, COORDINATORS))
     with node.quietly():
-        node.hears(COORDINATOR, CanCommit(tx))
+        node.hears(node.process.coordinator, CanCommit(tx))
         if knows:
-            node.hears(COORDINATOR, PreCommit(tx))
+            node.hears(node.process.coordinator, PreCommit(tx))
     state, nodes = node.process.state.name, ", ".join(players.addresses[1:])
     trial.given("with the participants {nodes}, at {node} in {state}", nodes=nodes, node=me, state=state)
     return node, tx
@@ -99,7 +100,7 @@ def aborts_when_uncertain(trial: Trial) -> None:
         node.has(name, value, tr("After an abort the resource is free, and has its old value."))
     if pick(trial, (False, True)):
         node.restarts()
-    node.hears(COORDINATOR, PreCommit(tx))
+    node.hears(node.process.coordinator, PreCommit(tx))
     node.has("state", State.ABORT, tr("A node never reverses its decision."))
 
 
@@ -148,7 +149,7 @@ def _finishes(node: Alone, tx: str, reports: dict[str, State], in_order: Callabl
     if not peers or len(reports) < len(peers):
         node.fires(ReportsOverdue(tx))
     if not knows and State.PRECOMMIT not in reports.values():
-        concluded(node, Abort(tx), peers, tr("All that are up are uncertain, so it must decide Abort now."))
+        concluded(node, Abort(tx), peers, tr("Every participant that is up is uncertain, so it must decide Abort now."))
         return
     uncertain = [peer for peer, state in reports.items() if state is State.READY]
     why = tr("A node has PreCommit, so one that is down may have committed. All that are uncertain must get PreCommit.")

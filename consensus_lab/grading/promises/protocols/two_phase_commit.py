@@ -28,6 +28,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
 from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN
 
 COORDINATOR = "coordinator"
+COORDINATORS = (COORDINATOR, "manager")
 TRANSACTIONS = ("T1", "T2", "T10")
 
 
@@ -57,7 +58,7 @@ def begun(trial: Trial, node: Alone) -> str:
 
 def commits_with_all_votes(trial: Trial) -> None:
     """Commit comes with the last participant's yes, however often the others' arrive."""
-    node = Alone(trial, cast(trial.draw(pools.sizes), coordinator=trial.kind), COORDINATOR)
+    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx, order = begun(trial, node), shuffled(trial, node.others)
     for count, voter in enumerate(order[:-1], 1):
         for sender in (voter, *subset(trial, order[:count][-2:])):
@@ -90,8 +91,9 @@ def _tells_until_all_know(trial: Trial, node: Alone, verdict: Verdict) -> None:
 
 def _participant(trial: Trial) -> tuple[Alone, str, str]:
     tx, value = pick(trial, TRANSACTIONS), pick(trial, ("old", "T0", "", *pools.LIKE_NOTHING))
-    trial.given("with the value {value}", value=Short(value))
-    return Alone(trial, cast(participant=trial.kind), pick(trial, ("p1", "p2")), tx=tx, value=value), tx, value
+    trial.given("with self.value = {value}", value=Short(value))
+    me, coordinator = pick(trial, ("p1", "p2")), pick(trial, COORDINATORS)
+    return Alone(trial, cast(participant=trial.kind), me, tx=tx, value=value, coordinator=coordinator), tx, value
 
 
 def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
@@ -100,7 +102,7 @@ def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
     for name, value in (("state", State.READY), ("lock", tx), ("value", tx)):
         node.has(name, value, why)
     verdict = pick(trial, (Abort, Commit))(tx)
-    node.hears(COORDINATOR, verdict)
+    node.hears(node.process.coordinator, verdict)
     node.has(
         "value", old if verdict == Abort(tx) else tx, tr("Commit keeps the new value, and Abort restores the old.")
     )
@@ -109,8 +111,8 @@ def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
 def promises_on_disk(trial: Trial) -> None:
     """Yes leaves when undo and redo are on disk."""
     node, tx, old = _participant(trial)
-    turn, record = node.hears(COORDINATOR, VoteRequest(tx)), Prepared(tx, old, tx)
-    node.must(turn.receivers(Yes(tx)) == {COORDINATOR}, tr("The coordinator must get Yes, or it aborts."))
+    turn, record = node.hears(node.process.coordinator, VoteRequest(tx)), Prepared(tx, old, tx)
+    node.must(turn.receivers(Yes(tx)) == {node.process.coordinator}, tr("The coordinator must get Yes, or it aborts."))
     undecided(node, tr("A participant that has voted yes must not decide alone."))
     why = tr("{record} must be on disk before Yes leaves, or a crash breaks the promise.", record=Short(record))
     node.must(turn.waits(Yes(tx), record), why)
@@ -129,12 +131,15 @@ def _waits_for_the_decision(node: Alone, tx: str) -> None:
 def keeps_asking(trial: Trial) -> None:
     """However long it takes, a participant in doubt only asks."""
     node, tx, old = _participant(trial)
-    node.hears(COORDINATOR, VoteRequest(tx))
+    node.hears(node.process.coordinator, VoteRequest(tx))
     crash = pick(trial, (-1, 0, 1, 2))
     for number in range(pick(trial, (1, 2, 3, 12, 101))):
         turn = node.restarts() if number == crash else node.fires(DecisionOverdue(tx))
         undecided(node, tr("A participant that has voted yes must not decide alone."))
-        node.must(COORDINATOR in turn.receivers(DecisionRequest(tx)), tr("It must ask the coordinator each time."))
+        node.must(
+            node.process.coordinator in turn.receivers(DecisionRequest(tx)),
+            tr("It must ask the coordinator each time."),
+        )
         _waits_for_the_decision(node, tx)
         node.has("lock", tx, tr("Until the decision comes, the resource is locked and has the new value."))
     _obeys(trial, node, tx, old)
@@ -142,7 +147,7 @@ def keeps_asking(trial: Trial) -> None:
 
 def resumes(trial: Trial) -> None:
     """After each crash the verdict on disk is announced, and sent until all have acknowledged it."""
-    node = Alone(trial, cast(trial.draw(pools.sizes), coordinator=trial.kind), COORDINATOR)
+    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx = begun(trial, node)
     verdicts: tuple[Verdict, ...] = Commit(tx), Abort(tx)
     verdict = pick(trial, verdicts)
@@ -164,7 +169,7 @@ def resumes(trial: Trial) -> None:
 
 def aborts_for_good(trial: Trial) -> None:
     """The peer hears Abort, and no Yes ever follows."""
-    tx, size = pick(trial, TRANSACTIONS), trial.draw(pools.sizes) + 1
+    tx, size = pick(trial, TRANSACTIONS), pick(trial, pools.NODES) + 1
     players = cast(size, variant="cooperative", participant=trial.kind)
     me, asker, *_ = shuffled(trial, players.addresses[1:])
     trial.given("at {node}, which has not voted", node=me)
@@ -179,6 +184,6 @@ def aborts_for_good(trial: Trial) -> None:
     node.must(Abort(tx) in node.disk, why)
     if pick(trial, (False, True)):
         node.restarts()
-    turn = node.hears(COORDINATOR, VoteRequest(tx))
+    turn = node.hears(node.process.coordinator, VoteRequest(tx))
     node.must(not turn.sent(Yes), tr("After this Abort it must never vote yes."))
     node.has("state", State.ABORT, tr("A node never reverses its decision."))

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.alone import Alone, Short, pick, short, shuffled, subset
 from consensus_lab.grading.promises.backlog import LONG
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
@@ -29,6 +29,15 @@ LEADER = "n3"
 
 def _server(trial: Trial, size: int, me: Address, log: str = "", **parameters: Any) -> Alone:
     return Alone(trial, cast(size, logs=(log,) * size, ticking=False, peer=trial.kind, **parameters), me)
+
+
+@short.register
+def _only_its_zxid(txn: Txn) -> str:
+    return f"Txn({short(txn.zxid)}, …)"
+
+
+def _log(node: Alone) -> Short:
+    return Short(node.process.log, lambda log: tr("the log {log}", log=short(log)) if log else tr("an empty log"))
 
 
 def _txn(epoch: int, counter: int) -> Txn:
@@ -102,7 +111,9 @@ def chooses_the_epoch_after(trial: Trial, reported: Sequence[int], size: int = 0
 def commits_in_order(trial: Trial) -> None:
     """A proposal is committed exactly when a quorum has acknowledged it and it is the oldest."""
     weights = pick(trial, (*(("1",) * size for size in (3, 2, 4, 5, 6, 1)), ("1", "3", "1"), ("2", "1", "1", "0")))
-    trial.given("with servers of the weights {weights}", weights=", ".join(weights))
+    trial.given("with {count} servers", count=len(weights))
+    if set(weights) != {"1"}:
+        trial.given("with servers of the weights {weights}", weights=", ".join(weights))
     node = _server(trial, len(weights), "n1", pick(trial, LOGS[:3]), weights=weights)
     _establish(node, node.others)
     for _ in range(pick(trial, (0, 0, 8))):  # so that the counter passes 9
@@ -134,9 +145,9 @@ def _acknowledge(trial: Trial, node: Alone, server: Address, zxid: Zxid) -> None
                 why = tr("{zxid} is not committed yet, and transactions are committed in order.", zxid=Short(oldest))
             else:
                 why = tr("These servers are a quorum, and no earlier proposal waits. The others may never answer.")
-            trial.step("{zxid} has the ACKs of {servers}", servers=Short(acks[zxid]), zxid=Short(zxid))
             with node.quietly(), suppress(AssertionError):  # so that the run ends with this ACK
                 node.hears(server, ACK(zxid))
+            trial.step("{zxid} has the ACKs of {servers}", servers=Short(acks[zxid]), zxid=Short(zxid))
             trial.fail("it returned {answer}. {why}", answer=answer, why=why)
         changed = list(asked.outstanding.items()) != list(acks.items()) or asked.last_committed != leader.last_committed
         changed |= asked.log != leader.log or len(asked.history.pending) != len(leader.history.pending)
@@ -146,8 +157,7 @@ def _acknowledge(trial: Trial, node: Alone, server: Address, zxid: Zxid) -> None
 
 def synchronises(trial: Trial, backlog: bool = False) -> None:
     """A learner is sent what it lacks, the open proposals if it votes, and NEWLEADER. Its old ACKs are forgotten."""
-    log, window = pick(trial, LOGS), pick(trial, (500, 2))
-    node = _server(trial, 6, "n1", log, observers=("n6",), window=window)
+    node = _server(trial, 6, "n1", pick(trial, LOGS), observers=("n6",), window=pick(trial, (500, 2)))
     _establish(node, ["n2", "n3", "n4"])
     for zxid in _write(node, pick(trial, (0, 1, 2))):
         with node.quietly():
@@ -155,9 +165,10 @@ def synchronises(trial: Trial, backlog: bool = False) -> None:
                 node.hears(server, ACK(zxid))
     pending = _write(node, LONG if backlog else pick(trial, (0, 1, 2, 3)))
     learner = pick(trial, ("n5", "n4", "n6", "n2"))
-    trial.given(
-        "with the log {log}, of which {zxids} are not committed", log=Short(node.process.log), zxids=Short(pending)
-    )
+    who = tr("the observer {node}", node=learner) if learner == "n6" else tr("the follower {node}", node=learner)
+    trial.given("for {learner}, at a leader with {log}", learner=who, log=_log(node))
+    if pending:
+        trial.step("it proposes {zxids}", zxids=Short(pending))
     for server in subset(trial, ("n2", "n4")):
         for zxid in pending[: pick(trial, (1, 3))]:
             node.hears(server, ACK(zxid))
@@ -201,7 +212,7 @@ def _follower(trial: Trial, **parameters: Any) -> tuple[Alone, int]:
     """A follower with some log, and the epoch of the leader that is about to synchronise it."""
     node = _server(trial, 3, "n1", pick(trial, LOGS), **parameters)
     epoch: int = node.process.current_epoch + pick(trial, (1, 2, 9))
-    trial.given("with the log {log}, in the new epoch {epoch}", log=Short(node.process.log), epoch=epoch)
+    trial.given("with {log}, in the new epoch {epoch}", log=_log(node), epoch=epoch)
     _follow(node, epoch)
     return node, epoch
 
@@ -248,7 +259,7 @@ def _after_a_snapshot(trial: Trial, node: Alone, epoch: int) -> int:
         for packet in (m.SNAP(base.zxid, 7), NEWLEADER(Zxid(epoch, 0)), m.UPTODATE(), *more, m.Closed()):
             node.hears(LEADER, packet)
     _follow(node, epoch + 1)
-    trial.given("with a snapshot of {zxid} and the log {log}", zxid=Short(base.zxid), log=Short(node.process.log))
+    trial.given("with a snapshot of {zxid} and {log}", zxid=Short(base.zxid), log=_log(node))
     return epoch + 1
 
 
@@ -273,14 +284,16 @@ def cuts_its_log(trial: Trial) -> None:
                 base=Short(base),
             )
         raise
-    node.has("needs_snapshot", zxid < base, tr("It needs a new snapshot exactly if its own ends after that zxid."))
+    node.has(
+        "needs_snapshot", zxid < base, tr("It needs a new snapshot if its own goes beyond the cut, and only then.")
+    )
     if zxid < base:
         why = tr("A snapshot cannot be cut, so the server must give up, and leave its disk as it is.")
         node.must(node.process.state is State.LOOKING and not turn.written, why)
         node.has("log", log, why)
         return
     expected.truncate(zxid)
-    kept, why = tuple(txn.zxid for txn in expected.log), tr("All after that zxid must go, and all up to it must stay.")
+    kept, why = tuple(txn.zxid for txn in expected.log), tr("It must keep its log up to that zxid, and no more.")
     node.has("log", kept, why)
     node.has("replica", expected.application.snapshot(), why)
     node.has("sync_mode", m.SyncMode.TRUNC, tr("The synchronisation goes on in this mode."))
@@ -311,7 +324,7 @@ def enters_with_its_history(trial: Trial) -> None:
     node.must(turn.sent() == turn.sent(to=LEADER) == [ack], why)
     for count in range(before, len(node.journal) + 1):
         crashed = node.restored(node.journal[:count])
-        why = tr("A crash between these records leaves the epoch without its history. Such a server can be elected.")
+        why = tr("The history must be on disk before the epoch, or after a crash it could be elected without it.")
         node.must(crashed.current_epoch < epoch or crashed.history.last_logged == end, why)
     crashed = node.restored(turn.disks(ack)[0])
     why = tr("The leader counts on this disk, so the ACK must wait until the history and the epoch are on it.")
