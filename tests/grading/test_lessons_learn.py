@@ -44,8 +44,10 @@ def test_the_help_of_every_verb_has_an_example(verb: str):
 
 
 def test_a_started_lesson_is_the_shipped_one(book: Workbook):
+    link = b"[Finding a bug](../../site/pages/finding-a-bug.md)"  # the chapters are not beside a student's folder
     for name in FILES:
-        assert (book.exercise.parent / name).read_bytes() == (book.lesson.folder / name).read_bytes()
+        shipped = (book.lesson.folder / name).read_bytes()
+        assert (book.exercise.parent / name).read_bytes() == shipped.replace(link, b"*Finding a bug*")
 
 
 def test_lessons_are_listed_with_progress(book: Workbook):
