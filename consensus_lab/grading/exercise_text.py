@@ -108,7 +108,8 @@ def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:
     """The solution of an exercise: the docstring of its class, in the reader's language, and its methods."""
     for node in parse(text).body:
         if isinstance(node, ast.ClassDef) and node.name == name:
-            methods = [part for part in node.body if isinstance(part, Function) and part.name in rules]
+            shown = {*rules, *re.findall(r"\bself\.(\w+)\(", ast.unparse(node))}  # with the helpers that they call
+            methods = [part for part in node.body if isinstance(part, Function) and part.name in shown]
             texts = ["\n".join(text.splitlines()[each.lineno - 1 : each.end_lineno]) for each in methods]
             return Solution(in_paragraphs(ast.get_docstring(node) or ""), textwrap.dedent("\n\n".join(texts)))
     return None
