@@ -76,7 +76,7 @@ class Workbook:
     @property
     def blank(self) -> dict[str, list[str]]:
         """The facts to remember when the lesson starts over."""
-        return {"passed": []} | ({"skipped": []} if "skipped" in self.progress.facts else {})
+        return {"passed": [], "skipped": []} if "skipped" in self.progress.facts else {"passed": []}
 
     def remember_report(self, report: Report) -> str:
         """Store the grades, and for each failure its first difference from the library. An exercise that was not graded

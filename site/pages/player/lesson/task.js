@@ -8,12 +8,12 @@
     constructor(bench) {
       const { lesson, exercise } = bench, values = { number: lesson.exercises.indexOf(exercise) + 1, count: lesson.exercises.length };
       const place = lesson.project ? lab.tr("Stage {number} of {count}", values) : lab.tr("Exercise {number} of {count}", values);
+      const name = exercise.warmUp ? lab.tr("{name} (warm-up)", { name: exercise.name }) : exercise.name;
       const words = exercise.task ? built(exercise.task) : make("p", lab.tr("The handout describes it."));
       Object.assign(this, { bench, exercise, hints: make("div", { "aria-live": "polite" }), offers: make("div.work-row"), solution: make("div.work-solution", { tabindex: -1 }) });
       this.clicks = exercise.kind === "code" ? null : new lab.lesson.Clicks(bench);
       const how = this.clicks && make("div.work-how", lab.tr("You need not type here. Click each step below the board, and it is written into your file."));
-      fill(bench.panels.task, make("p.work-aside", `${place} · ${exercise.name}`), make("h2", exercise.question),
-        exercise.warmUp && make("div.work-how", lab.tr("This is a warm-up. You may skip it, and come back for its points later.")),
+      fill(bench.panels.task, make("p.work-aside", `${place} · ${name}`), make("h2", exercise.question),
         exercise.kind === "prediction" ? [this.clicks.box, words] : [how, words, this.clicks?.box], this.hints, this.offers, this.solution);
       bench.panels.task.scrollTop = 0;
       this.show();

@@ -1,0 +1,46 @@
+"""A warm-up is marked wherever a student meets it, and `learn` does not lead back to one that was skipped."""
+
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.workbook import Workbook, open_workbook, start
+from consensus_lab.site.workbench.handout import task_of
+
+
+def test_the_handouts_call_exactly_the_seven_warm_ups_so():
+    every = {f"{lesson.name[:2]}.{each.number}": (lesson, each) for lesson in lessons() for each in lesson.exercises}
+    marked = [name for name, (_, each) in every.items() if each.warm_up]
+    assert marked == ["07.3", "09.2", "09.3", "10.5", "15.2", "16.2", "16.5"]
+    for file, word in (("README.md", "warm-up"), ("README.zh.md", "热身")):
+        assert [name for name, (lesson, each) in every.items() if word in task_of(each, lesson.read(file))] == marked
+
+
+def with_one_left(folder: Path, number: int) -> Workbook:
+    book = start(find_lesson("client"), folder / "10_client")
+    book.remember(passed=[each.name for each in book.lesson.exercises if each.number != number])
+    return book
+
+
+@pytest.mark.parametrize("label", ["Warm-up 5", "Exercise 5"], ids=["new folder", "folder of an earlier release"])
+def test_a_skipped_warm_up_finishes_the_lesson_but_has_not_passed(tmp_path: Path, label: str):
+    book = with_one_left(tmp_path, 5)
+    book.write(book.text.replace("Warm-up 5", label))
+    session = LearnSession.of(open_workbook(str(book.exercise)))
+    assert "This is a warm-up" in "\n".join(session.lines())
+    assert not book.is_finished
+    session.press("n", bool)
+    assert session.book.lesson.name == "11_services"
+    assert book.is_finished
+    assert "RootedClient" not in book.passed
+    book.reset()
+    assert not book.done
+
+
+def test_another_exercise_cannot_be_skipped_for_good(tmp_path: Path):
+    session = LearnSession.of(with_one_left(tmp_path, 4))
+    assert "warm-up" not in "\n".join(session.lines())
+    session.press("n", bool)
+    assert session.exercise.name == "PendingRequests"
