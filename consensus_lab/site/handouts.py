@@ -12,8 +12,9 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lesson
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.figures import anchor
 from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
-from consensus_lab.site.guides import whole_handout
+from consensus_lab.site.guides import FENCED, whole_handout
 from consensus_lab.site.page_frame import OPENING
 from consensus_lab.site.sources import SOURCES
 
@@ -21,6 +22,9 @@ RUNS = SOURCES / "lessons"
 PLACE = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
 CHAPTERS = re.compile(r"\]\(\.\./\.\./(?:site|course)/\w+/")
 """How a handout links to a chapter, which 0.3.0 had in `course/`. On the site both are in one folder."""
+FIGURE = re.compile(r"^<!-- trace: (\S+)", re.MULTILINE)
+NAMED_STORY = re.compile(r"(?<!\[)`(?:consensus-lab play )?([\w-]+/[\w-]+)`")
+PLAYED_STORY = re.compile(r"^consensus-lab play (\S+).*\n", re.MULTILINE)
 MINUTES = 15
 """For one exercise, with its part of the handout."""
 NEEDS_SERVERS = ("23_own_zookeeper",)
@@ -84,16 +88,39 @@ def page(lesson: Lesson) -> str:
     )
     start = "\n".join(("```sh", *steps, "```"))
     readme, beside = lesson.in_my_language("README.md"), beside_handout(lesson)
-    sections = re.split(r"^(?=## )", CHAPTERS.sub("](", whole_handout(lesson)), flags=re.MULTILINE)
+    handout = with_story_links(CHAPTERS.sub("](", whole_handout(lesson)), beside)
+    sections = re.split(r"^(?=## )", handout, flags=re.MULTILINE)
     sections[0] = sections[0].replace("\n", f"\n\n{invitation(lesson)}\n\n{OPENING}\n", 1)
     parts = [*sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
     if lesson.name not in NEEDS_SERVERS:
         start = tr("Press **Do it here** at the top of this page. Or, with the installed program:") + f"\n\n{start}"
-    parts += [f"## {tr('How to begin')} {{#how-to-begin}}", start, f"## {tr('Hints')} {{#hints}}", hints(lesson)]
+    parts += [f"## {tr('How to begin')} {{#how-to-begin}}", start, f"## {tr('Hints')} {{#hints}}"]
+    parts.append(with_story_links(hints(lesson), beside))
     text = "\n\n".join(part.strip("\n") for part in parts if part.strip())
     for key, value in frame(lesson, metadata_of(beside)).items():
         text = with_entry(text, key, value)
     return with_entry(text, "source", "" if lesson.own else f"lessons/{lesson.name}/{readme}")
+
+
+def with_story_links(text: str, beside: str) -> str:
+    """A handout is written for a terminal. On the site, each story that it names or plays links to its figure instead.
+
+    The lesson's own figures come first, then those of the chapters that it follows. A figure shows its command.
+    """
+    before = metadata_of(beside).get("before", [])
+    chapters = sorted((SOURCES / "pages").glob("*.md"), key=lambda file: (file.stem in before, file.name))
+    texts = {file.name: file.read_text(encoding="utf-8") for file in chapters} | {"": beside}
+    links = {name: f"[`{name}`]({file}#{anchor(name)})" for file in texts for name in FIGURE.findall(texts[file])}
+
+    def listed(block: str) -> str:
+        stories = "".join(f"▶ {links[name]}\n\n" for name in PLAYED_STORY.findall(block) if name in links)
+        rest = PLAYED_STORY.sub(lambda found: "" if found[1] in links else found[0], block)
+        return stories + rest.removeprefix("```sh\n```") if stories else block
+
+    parts = FENCED.split(text)
+    parts[::2] = (NAMED_STORY.sub(lambda found: links.get(found[1], found[0]), prose) for prose in parts[::2])
+    parts[1::2] = map(listed, parts[1::2])
+    return "".join(parts)
 
 
 def invitation(lesson: Lesson) -> str:

@@ -1,4 +1,4 @@
-"""What the handouts of the ZooKeeper lessons say is what a run shows, and their links lead to chapters."""
+"""What the handouts say is what a run shows, and their links lead to chapters."""
 
 import re
 
@@ -6,10 +6,13 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
+from consensus_lab.grading.promises.alone import Alone
 from consensus_lab.grading.recipe_checks import clients
+from consensus_lab.grading.schedules import Played
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.protocols import zab
+from consensus_lab.protocols import paxos, zab
+from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
 from consensus_lab.site.handouts import RUNS, page
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, Received
@@ -108,6 +111,51 @@ def test_on_the_site_the_runs_come_before_the_exercises(lesson: Lesson, language
         text = page(lesson)
     assert text.rindex("<!-- trace:") < text.index("\n### 1. ")
     assert "](../" not in text
+
+
+@pytest.mark.parametrize("lesson", lessons()[:17], ids=lambda lesson: lesson.name)
+@pytest.mark.parametrize(("language", "folder"), [("en", "pages"), ("zh", "zh")])
+def test_on_the_site_a_story_is_a_link_to_its_figure_and_no_command(lesson: Lesson, language: str, folder: str):
+    with speaking(language):
+        text = page(lesson)
+    assert re.findall(r"consensus-lab play [\w-]+/\S+", text) == []
+    links = re.findall(r"\[`([^`]+)`]\(([\w.-]*)#story-", text)
+    assert links
+    for story, file in links:
+        assert f"<!-- trace: {story} " in ((RUNS.parent / folder / file).read_text("utf-8") if file else text)
+
+
+@pytest.mark.parametrize("lesson", ["two-phase-commit", "paxos", "multi-paxos", "election", "zab"])
+def test_a_handout_with_games_states_the_scale_of_their_points(lesson: str):
+    longer, least = f"{Played(25, 20).share:.0%}", f"{Played(1000, 20).share:.0%}"
+    assert says(lesson, f"25 steps where 20 would do earn {longer}", f"20 步能赢而你用了 25 步，就得 {longer}")
+    assert says(lesson, f"less than {least}", f"至少得 {least}")
+
+
+def test_the_acceptor_of_lesson_03_treats_duplicates_as_its_handout_says():
+    node, ballot = Alone(None, paxos.cast(), "a1"), Ballot(1, "p1")
+    requests = Prepare(ballot), Prepare(ballot), Accept(ballot, "red"), Accept(ballot, "red")
+    assert [bool(node.hears("p1", each).sent(Promise, Accepted)) for each in requests] == [True, False, True, True]
+    assert says("paxos", "ignores a repeated `Prepare`", "重复的 `Prepare` 不予理睬")
+
+
+@pytest.mark.parametrize("name", ["two-phase-commit", "paxos", "multi-paxos", "election", "zab"])
+def test_a_handout_names_every_message_and_timer_that_wins_its_games(name: str):
+    lesson = find_lesson(name)
+    needed = re.findall(r"(?:deliver \S+ -> \S+|fire \S+) (\w+)", lesson.solution(lesson.exercises[-1]).rule)
+    assert needed
+    assert [word for word in needed if not says(name, word)] == []
+
+
+def test_the_solution_that_lesson_14_says_to_compare_with_is_shown_with_its_helper():
+    lesson = find_lesson("queues-and-barriers")
+    assert "async def wait_for_end_of_round" in lesson.solution(lesson.exercise(5)).rule
+
+
+@pytest.mark.parametrize("lesson", lessons()[17:], ids=lambda lesson: lesson.name)
+def test_a_project_points_to_the_chapter_on_debugging_and_names_its_command(lesson: Lesson):
+    assert says(lesson.name, "site/pages/finding-a-bug.md", "site/zh/finding-a-bug.md")
+    assert says(lesson.name, "consensus-lab grade . 1 --again")
 
 
 def test_a_students_handout_names_its_chapter_without_a_dead_link(tmp_path):
