@@ -16,7 +16,7 @@ from pathlib import Path
 
 from consensus_lab.grading.credit.other_user import why_no_other_user
 from consensus_lab.grading.grade import Credit, GraderFailed, grade
-from consensus_lab.grading.lessons import Lesson, find_lesson, named_in
+from consensus_lab.grading.lessons import Lesson, find_lesson, recognised
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, gradescope, suspicion
 from consensus_lab.grading.workbook import Workbook
@@ -37,7 +37,7 @@ def submission_in(folder: Path, lesson: Lesson | None = None) -> Path:
     python = (path for path in folder.rglob("*") if python_name(path) and _is_plain_file(path))
     files = sorted(path for path in python if not path.name.startswith(("test_", "conftest")))
     if lesson is not None and lesson.uses:
-        files = [path for path in files if named_in(path) not in lesson.uses]
+        files = [path for path in files if recognised(path) not in lesson.uses]
     named = [path for path in files if python_name(path).lower() == "exercise"] or files
     if len(named) == 1:
         return named[0]

@@ -42,6 +42,8 @@ SECRET = re.compile(r"(solution|wrong_answers)(_\w+)?\.|equivalent\.")
 """How the names of these files begin, also when they are compiled. A project may have several of each."""
 STAGE = re.compile(r"^@(\w+\.)*stage\b", re.MULTILINE)
 NAMED = re.compile(r"\bLesson (\d\d_\w+)")
+DEFINED = re.compile(r"^(?:class|def) (\w+)", re.MULTILINE)
+IMPORTED = re.compile(r"^(?:from|import) consensus_lab\.(\w+(?:\.| import )\w+)", re.MULTILINE)
 
 
 def is_secret(file: str) -> bool:
@@ -60,6 +62,7 @@ class Exercise:
     base: str = ""  # the library's class
     more: tuple[str, ...] = ()  # further methods to write
     extra: bool = False  # a stage that a student may leave out
+    warm_up: bool = False  # `learn` lets one skip it, but its points count. Its docstring begins with "Warm-up"
 
     @property
     def rules(self) -> tuple[str, ...]:
@@ -235,9 +238,10 @@ class Lesson:
 def _exercise(number: int, node: ast.ClassDef) -> Exercise:
     rule, *others = (part for part in node.body if isinstance(part, Function))
     more = tuple(other.name for other in others if _is_open(other))
-    question = (ast.get_docstring(node) or "").partition("\n")[0].partition(": ")[2]
+    label, _, question = (ast.get_docstring(node) or "").partition("\n")[0].partition(": ")
     base = next((base.id for base in node.bases if isinstance(base, ast.Name)), "")
-    return Exercise(number, node.name, rule.name, translated(question[:1].upper() + question[1:]), base, more)
+    question = translated(question[:1].upper() + question[1:])
+    return Exercise(number, node.name, rule.name, question, base, more, warm_up=label.startswith("Warm-up"))
 
 
 def _is_open(method: Function) -> bool:
@@ -305,23 +309,44 @@ def named_in(exercise: Path) -> str:
 
 
 def _named_by_folder(exercise: Path) -> str:
-    """The lesson whose handout lies beside an exercise.py, known by its title. A started folder may have any name."""
+    """The lesson whose handout lies beside an exercise.py, known by its title. Older titles lack "Project"."""
     handout = exercise.with_name("README.md")
     if exercise.name != "exercise.py" or lesson_in(exercise.parent) is None or not handout.is_file():
         return ""
-    title = _bare_title(read_text(handout, "replace"))
-    return next((each.name for each in lessons() if _bare_title(each.read("README.md")) == title), "")
+    title = read_text(handout, "replace").partition("\n")[0].strip().casefold()
+    titles = {each.name: each.read("README.md").partition("\n")[0].strip().casefold() for each in lessons()}
+    return next((name for name, own in titles.items() if title in (own, own.replace("project: ", ""))), "")
 
 
-def _bare_title(handout: str) -> list[str]:
-    """In folders that were started earlier, the titles of some projects lack the word "Project"."""
-    return [line.casefold().replace("# project: ", "# ") for line in handout.splitlines()[:1]]
+def _likeness(text: str, shipped: str) -> tuple[float, int]:
+    """The share of a lesson's classes that a file defines, and their common imports. It need not parse."""
+    asked = set(DEFINED.findall(shipped))
+    mine, theirs = ({name.replace(" import ", ".") for name in IMPORTED.findall(each)} for each in (text, shipped))
+    common = [name for name in mine & theirs if not name.startswith("kernel.")]
+    return len(asked.intersection(DEFINED.findall(text))) / max(1, len(asked)), len(common)
+
+
+def recognised(file: Path) -> str:
+    """The name of the lesson that a student's file answers; empty if nothing tells. Raises BadInput.
+
+    Its code decides, because students delete and copy comments. Its first lines and its folder count where the code
+    fits several lessons or none, and for a lesson that is not known here.
+    """
+    text, named = read_text(file, "replace"), named_in(file)
+    likeness = {each.name: _likeness(text, read_text(each.folder / "exercise.py", "replace")) for each in course()}
+    if named and named not in likeness:
+        return named
+    most = max([(0.5, 0), *likeness.values()])
+    best = [name for name in likeness if likeness[name] == most]
+    place = file.absolute().parent.name if file.name == "exercise.py" else file.stem.removeprefix("lesson_")
+    told = [name for name in (named, _named_by_folder(file), place) if name in (best or likeness)]
+    own = [place] if not best and re.match(r"\d\d_", place) and lesson_in(file.parent) else []
+    return next(iter(best if len(best) == 1 else told or own), "")
 
 
 def lesson_of(exercise: Path) -> Lesson:
-    """The lesson that a file was started from, which its first lines name, or else its folder. Raises BadInput."""
-    named = named_in(exercise) or _named_by_folder(exercise)
-    if not named:
+    """The lesson that a student's file answers. Raises BadInput."""
+    if not (named := recognised(exercise)):
         known = ", ".join(lesson.name for lesson in lessons())
         first = '"""Lesson NAME: ...'
         raise BadInput(

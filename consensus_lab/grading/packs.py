@@ -48,9 +48,9 @@ def pack(book: Workbook, student: str) -> bytes:
     facts = {name: value for name, value in asdict(about).items() if name not in ("text", "beside")}
     whole = io.BytesIO()
     with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as files:
-        if named_in(book.exercise):
+        if named_in(book.exercise) == book.lesson.name:
             files.write(book.exercise, ANSWERS)
-        else:  # only its folder tells the lesson, and that is not handed in
+        else:  # perhaps only its folder tells the lesson, and that is not handed in
             files.writestr(ANSWERS, f"# Lesson {book.lesson.name}: named by 'learn pack'\n{read_text(book.exercise)}")
         for name, file in companions(book.lesson, book.exercise).items():
             files.write(file, name)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
-from consensus_lab.grading.lessons import lesson_of, named_in
+from consensus_lab.grading.lessons import lesson_of, recognised
 from consensus_lab.grading.packs import read_pack
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
@@ -75,7 +75,7 @@ def _without_used(files: list[Path]) -> list[Path]:
     for file in files if len(files) > 1 else ():
         with suppress(BadInput):
             used.update(lesson_of(file).uses)
-    return [file for file in files if not used or named_in(file) not in used]
+    return [file for file in files if not used or recognised(file) not in used]
 
 
 def _beside(file: Path) -> Row:

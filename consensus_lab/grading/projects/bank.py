@@ -96,7 +96,6 @@ def hand_in(project: Lesson, answer: Answer | None, folder: Path) -> Workbook:
     for used in project.uses:
         texts[f"bank_solution_{used}.py"] = find_lesson(used).read(SOLUTIONS)
         texts[handed_in_as(used)] = texts[f"bank_solution_{used}.py"]
-    texts = {name: _without_lesson(text) if name.startswith("bank_") else text for name, text in texts.items()}
     if answer is None:
         texts = {"exercise.py": project.read("exercise.py")}
     elif not answer.name:
@@ -111,11 +110,6 @@ def hand_in(project: Lesson, answer: Answer | None, folder: Path) -> Workbook:
     for name, text in texts.items():
         (folder / name).write_text(SECRET_IMPORT.sub(_renamed, text), encoding="utf-8")
     return Workbook(project, folder / "exercise.py")
-
-
-def _without_lesson(text: str) -> str:
-    """Without the words by which a file would count as the student's file of a used lesson."""
-    return re.sub(r"\bLesson (?=\d\d_)", "Solution of ", text)
 
 
 def _renamed(found: re.Match[str]) -> str:

@@ -28,9 +28,9 @@ def check_project(
     report.unseen = [f"{bug.name} {bug.what}: {bug.unseen}" for bug in bugs if bug.unseen and not only]
     bugs = [bug for bug in bugs if not bug.unseen and only in ("", bug.stage)]
     answers: list[Answer | None] = [None, *right, *bugs]
-    reports = []
+    stages, reports = [only] * (1 + len(right)) + [bug.stage for bug in bugs], []
     with warm_start(project.folder / "test_exercise.py", workers) as start, ThreadPoolExecutor(workers) as pool:
-        for found in pool.map(lambda each: graded(project, each, only=_stage_of(each) or only, start=start), answers):
+        for found in pool.map(lambda each, stage: graded(project, each, only=stage, start=start), answers, stages):
             reports.append(found)
             if progress:
                 progress(len(reports), len(answers))
@@ -39,10 +39,6 @@ def check_project(
     for bug, found in zip(bugs, reports[1 + len(right) :], strict=True):
         _count(report, bug, found)
     return report
-
-
-def _stage_of(answer: Answer | None) -> str:
-    return answer.stage if answer else ""
 
 
 def incomplete(project: Lesson) -> Iterator[Problem]:

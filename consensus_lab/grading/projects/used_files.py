@@ -1,7 +1,7 @@
 """The student's files of other lessons, which a project names in ``USES``.
 
 While a student works, such a file is in its own lesson's folder, beside that of the project. What is handed in has no
-such folders: there it lies beside exercise.py, under any name, and its first lines say which lesson it is of.
+such folders: there it lies beside exercise.py, under any name, and is known by its code.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from consensus_lab.grading.lessons import Lesson, is_secret, named_in
+from consensus_lab.grading.lessons import Lesson, is_secret, recognised
 from consensus_lab.scenarios.user_files import BadInput
 
 
@@ -22,9 +22,10 @@ def used_file(exercise: Path, lesson: str) -> Path | None:
     """The student's file of this lesson, for the project in `exercise`."""
     folder = exercise.absolute().parent
     beside = [file for file in sorted(folder.glob("*.py")) if file.name != exercise.name and not is_secret(file.name)]
-    for file in (*beside, folder / lesson / "exercise.py", folder.parent / lesson / "exercise.py"):
+    places = (folder / handed_in_as(lesson), folder / lesson / "exercise.py", folder.parent / lesson / "exercise.py")
+    for file in (places[0], *beside, *places[1:]):
         with suppress(BadInput, OSError):
-            if file.is_file() and not file.is_symlink() and named_in(file) == lesson:
+            if file.is_file() and not file.is_symlink() and (file in places or recognised(file) == lesson):
                 return file
     return None
 

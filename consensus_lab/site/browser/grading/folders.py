@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from consensus_lab.grading.lessons import Lesson, is_secret, named_in
+from consensus_lab.grading.lessons import Lesson, is_secret, recognised
 from consensus_lab.grading.packs import ABOUT, ANSWERS, name_of_pack, pack, read_pack
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
@@ -109,13 +109,13 @@ def _unzipped(name: str, data: bytes, copy: Path) -> Iterator[tuple[str, bytes]]
 
 
 def _answers(lesson: Lesson, home: Path) -> Path:
-    """The file whose first lines name this lesson, or else the only one that names none."""
+    """The file that answers this lesson, or else the only one that answers no other."""
     files = sorted(home.rglob("*.py"))
     if len(files) > 1:
         files = [
             file for file in files if file.name == ANSWERS or not (file.name in lesson.files or is_secret(file.name))
         ]
-    named = {file: named_in(file) for file in files}
+    named = {file: recognised(file) for file in files}
     others = sorted(set(named.values()) - {""})
     unnamed = [file for file in files if not named[file] and (file.name == ANSWERS or not others)]
     found = [file for file in files if named[file] == lesson.name] or unnamed
