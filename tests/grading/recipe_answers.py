@@ -4,6 +4,7 @@ from consensus_lab.zookeeper.client import (
     BadVersionError,
     ConnectionLoss,
     KazooState,
+    NoNodeError,
     SessionExpiredError,
     Watcher,
     again,
@@ -11,8 +12,24 @@ from consensus_lab.zookeeper.client import (
 from consensus_lab.zookeeper.recipes.configuration import Follower
 from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.recipes.naming import Counter, Numbers
-from consensus_lab.zookeeper.recipes.queues import LockingQueue
+from consensus_lab.zookeeper.recipes.queues import LockingQueue, Queue, entries
 from consensus_lab.zookeeper.recipes.services import Instance
+
+
+class TrustsTheLength(Queue):
+    async def get(self):
+        while True:
+            listed = entries(await self.zk.get_children(self.path))
+            for name in listed:
+                try:
+                    value, _ = await self.zk.get(f"{self.path}/{name}")
+                    await self.zk.delete(f"{self.path}/{name}")
+                    return value
+                except NoNodeError:
+                    continue
+            now = entries(await self.zk.get_children(self.path, watch=(changed := Watcher())))
+            if not now or len(now) == len(listed) > 1:
+                await changed
 
 
 async def tries_to_add(counter, amount):

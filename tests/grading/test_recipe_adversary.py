@@ -114,3 +114,9 @@ def test_a_right_answer_may_be_unlike_the_solution(name: str, promise: type):
 def test_a_loop_without_an_await_is_stopped():
     with pytest.raises(NeverEnds, match=r"Spins\.add fails when the counter is 10 and c1 calls add\(5\): it ran for"):
         withstands(load_module(ANSWERS).Spins, numbers.CountsOnce)
+
+
+def test_a_listing_whose_every_element_was_replaced_between_two_requests_is_found_out():
+    message = refutation("TrustsTheLength", work.TakesTheFirst, faults=False)
+    assert "still waits, although the queue has an element" in message
+    replayed(message)

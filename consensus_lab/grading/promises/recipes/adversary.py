@@ -86,17 +86,14 @@ def _games(kind: type, promise: Callable[[Dice], Promise], faults: bool, runs: i
     yield from corners(kind, plainest, faults)
     yield from by_chance(kind, promise, faults, runs)
     for step in (Step.EXPIRE, Step.LOSE_REQUEST) if faults and plainest.is_endless else ():
-        yield Game(kind, plainest).play((), [plainest.acts[0], *[partial(_strikes, step=step)] * (MOST_DEPTH + 2)])
+        strike = partial(Run.take, step=step, client="c1")
+        yield Game(kind, plainest).play((), [plainest.acts[0], *[strike] * (MOST_DEPTH + 2)])
     if faults:
         for requests in (WRITES, READS):
             yield always_lost(Game(kind, plainest), requests)
     else:
         for given in dict.fromkeys((tuple(plainest.given), ())):
             yield _always_overtaken(Game(kind, plainest), given)
-
-
-def _strikes(run: Run, step: Step) -> bool:
-    return run.take(step, "c1")
 
 
 def _with_plain_values(play: Callable[[tuple[str, ...]], Game]) -> Game:

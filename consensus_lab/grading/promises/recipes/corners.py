@@ -1,5 +1,6 @@
 """The cases that are played for every recipe, because chance may leave them out: the corners of its promise, clients
-with odd names, a second object of the recipe, and a rival that acts between a lost write and the next try.
+with odd names, a second object of the recipe, a rival that acts between a lost write and the next try, and several
+changes between two requests.
 """
 
 from __future__ import annotations
@@ -7,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from copy import copy
 from functools import partial
+from itertools import product
 
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import Act, Promise, Race
@@ -15,8 +17,8 @@ from consensus_lab.grading.promises.recipes.run import WRITES, Run, Step
 NAMES = (("web_1", "web_10"), ("a__b", "already-up"), ("lock-1", "ready"))
 """For c1 and c2. They have the separators and words of the recipes' nodes, and in the first pair one begins the other.
 """
-FIRST_WRITES = 2
-"""So many writes of a corner are lost, each in a game of its own."""
+FIRST_WRITES, FIRST_REQUESTS = 2, 5
+"""So many writes of a corner are lost, and so many requests followed by a burst, each in a game of its own."""
 
 
 def corners(kind: type, promise: Promise, faults: bool) -> Iterator[Game]:
@@ -35,6 +37,23 @@ def corners(kind: type, promise: Promise, faults: bool) -> Iterator[Game]:
     for_two.clients = ["c1", "c2"]
     for race in promise.races() if faults else ():
         yield from _raced(kind, for_two, race)
+    for burst in () if faults else promise.bursts():
+        yield from _outdated(kind, promise, burst)
+
+
+def _outdated(kind: type, promise: Promise, burst: Race) -> Iterator[Game]:
+    """Two or four changes happen at each point of a call. Then the recipe is called again.
+
+    One change alters the length of a listing and fires a watch, so a careless recipe notices it, too. Several can
+    leave the length as it was, remove all that was listed, or hide behind the one event of the first.
+    """
+    call, *changes = burst.acts
+    calm = Game(kind, promise).play((), burst.given)
+    since = len(calm.moves)
+    yield calm.play([call])
+    for end in range(since + 2, len(calm.moves) + 1)[:FIRST_REQUESTS]:
+        for times, one, other in product((1, 2), changes, changes):
+            yield Game(kind, promise).play([*calm.moves[:end], *[one] * times, *[other] * times], [call])
 
 
 def _with_new_object(run: Run, call: Act) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Promise
@@ -66,9 +66,9 @@ class Game:
             self.move(move)
         return self
 
-    def calm(self, without: str = "") -> None:
+    def calm(self, without: str = "", may_go: Callable[[str], bool] = bool) -> None:
         """Let the clients go on in turn, until all have finished or wait."""
-        while self.error is None and (busy := [client for client in self.run.busy() if client != without]):
+        while self.error is None and (busy := [each for each in self.run.busy() if each != without and may_go(each)]):
             for client in busy:
                 self.move(ClientMove(Step.GO_ON, client))
 

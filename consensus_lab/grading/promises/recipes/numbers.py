@@ -200,7 +200,8 @@ class NeverGoesBack(Promise):
     usual_path = "/progress"
 
     def draw(self, dice: Dice) -> None:
-        self.made_with, self.mine = ("/commands", self.path, "worker"), f"{self.path}/worker"
+        name = "worker" if self.path == self.usual_path else "web_1"
+        self.made_with, self.mine = ("/commands", self.path, name), f"{self.path}/{name}"
         middle = dice.pick((9, 0, 0, dice.number(), dice.number()))
 
         def done() -> int:

@@ -131,6 +131,10 @@ class Promise:
         """
         return []
 
+    def bursts(self) -> list[Race]:
+        """For a recipe that lists children: a call of c1, and then changes, which are played between its requests."""
+        return []
+
     def second_use(self) -> list[Act]:
         """Acts that can follow those of the plainest case. They show what a first use has left behind."""
         return self.acts[:1]

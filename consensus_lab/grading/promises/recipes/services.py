@@ -21,7 +21,8 @@ class StaysRegistered(Promise):
 
     def draw(self, dice: Dice) -> None:
         name = dice.pick(("web", *dice.words(1)))
-        self.made_with, self.service = (self.path, name, "10.0.0.1", 80), f"{self.path}/{name}"
+        address = ("10.0.0.1", 80) if self.path == self.usual_path else ("192.0.2.7", 8443)
+        self.made_with, self.service = (self.path, name, *address), f"{self.path}/{name}"
         expiries = [self.overtake] * dice.pick((1, 0, 0, 1, 2, 3))
         self.acts = [self.calls("c1", "stay_registered"), *expiries]
 

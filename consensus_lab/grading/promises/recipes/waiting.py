@@ -187,6 +187,11 @@ class TellsWhoCameAndWent(Promise):
         ]
         return [*alone, taken_over]
 
+    def bursts(self) -> list[Race]:
+        ann, bob, eve = (partial(self.joins, name=name) for name in ("ann", "bob", "eve"))
+        changes: list[Act] = [eve, partial(self.leaves, name="bob"), partial(self.restarts, name="ann")]
+        return [Race([ann, bob], [self.asks(*known), *changes]) for known in (("ann", "bob"), ("ann",))]
+
     def _node(self, name: str) -> Create:
         return Create(f"{self.path}/member-", CreateMode.EPHEMERAL_SEQUENTIAL, name.encode())
 

@@ -107,7 +107,8 @@ class DoesEachCommand(_WithDo):
     most_clients = 1
 
     def draw(self, dice: Dice) -> None:
-        self.made_with, self.mine = (self.path, "/progress", "worker"), "/progress/worker"
+        self.notes, name = ("/progress", "worker") if self.path == self.usual_path else ("/how-far", "web_1")
+        self.made_with, self.mine = (self.path, self.notes, name), f"{self.notes}/{name}"
         ending = "-" if "words" in dice.plain else ""
         prefixes = ("command-", "command-", *(word + ending for word in dice.words(3)))
 
@@ -135,7 +136,7 @@ class DoesEachCommand(_WithDo):
 
     def begin(self, run: Run) -> None:
         self.create(run, self.path)
-        run.write("", Create("/progress"))
+        run.write("", Create(self.notes))
 
     def progress(self, tree: Tree) -> bytes:
         return tree.data(self.mine) or b"-1"
@@ -248,6 +249,11 @@ class TakesTheFirst(Promise):
 
     def races(self) -> list[Race]:
         return [Race(given, [self.calls("c1", "get"), self.calls("c2", "get")]) for given in _for_two(self.path)]
+
+    def bursts(self) -> list[Race]:
+        puts = [partial(_puts, path=self.path, elements=[each]) for each in ((100, b"next"), (0, b"urgent"))]
+        acts = [self.calls("c1", "get"), self.other_takes, *puts]
+        return [Race(given, acts) for given in ([], _for_two(self.path)[-1])]
 
     def elements(self, tree: Tree) -> dict[str, Node]:
         nodes = tree.children(self.path)

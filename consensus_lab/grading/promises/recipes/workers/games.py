@@ -63,13 +63,7 @@ def _with_slow_work(game: Game, acts: Iterable[Act]) -> Game:
 
 def _calm_but_for_work(game: Game, without: str = "") -> None:
     """As `Game.calm`, but a worker that is in `do` stays there."""
-    run = game.run
-    while game.error is None:
-        busy = [each for each in run.busy() if each != without and not is_working(run.latest[each])]
-        if not busy:
-            return
-        for client in busy:
-            game.move(ClientMove(Step.GO_ON, client))
+    game.calm(without, lambda client: not is_working(game.run.latest[client]))
 
 
 def _each_fault(program: type, case: Case) -> Iterator[Game]:
