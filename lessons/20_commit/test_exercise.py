@@ -37,6 +37,7 @@ EVERYTHING = replace(
         Mix.of(sometimes="loss duplication delay pause slow-disk crash power partition crash-writer lazy-disk"),
     ),
 )
+OUTAGE = Schedule("outage", "a server is cut off for longer than any timeout", (Mix.of("outage"),))
 
 
 def plays(casts, schedule, seeds, **options):
@@ -59,6 +60,7 @@ class TestNoFaults:
     def test_all_commit_if_all_are_willing(self, exercise):
         willing = [cast(count, disks=False, punctual=True, server=exercise.Server) for count in (3, 2, 5)]
         plays(willing, "calm", 30, shrinks=False)
+        plays(cast(3, disks=False, punctual=True, first=9, server=exercise.Server), "calm", 2, shrinks=False)
 
     @points(5, rubric="safety")
     def test_all_abort_if_one_is_not_willing(self, exercise):
@@ -78,7 +80,8 @@ class TestLoss:
     @points(20, rubric="progress")
     def test_all_decide_the_same_although_messages_are_lost(self, exercise):
         commits(exercise.Server)
-        plays(casts(exercise.Server, disks=False), "loss", 320)
+        plays(casts(exercise.Server, disks=False), "loss", 280)
+        plays(cast(3, disks=False, first=9, server=exercise.Server), "loss", 40)
 
 
 @stage
@@ -88,7 +91,8 @@ class TestCrashes:
     @points(25, rubric="safety")
     def test_all_decide_the_same_although_servers_crash(self, exercise):
         commits(exercise.Server)
-        plays(casts(exercise.Server), CRASHES, 640)
+        plays(casts(exercise.Server), CRASHES, 600)
+        plays(cast(3, first=9, server=exercise.Server), CRASHES, 40)
 
 
 @stage
@@ -98,7 +102,9 @@ class TestEverything:
     @points(25, rubric="safety")
     def test_all_decide_the_same_whatever_happens(self, exercise):
         commits(exercise.Server)
-        plays(casts(exercise.Server), EVERYTHING, 960)
+        plays(casts(exercise.Server), EVERYTHING, 720)
+        survives(casts(exercise.Server), replace(OUTAGE, steps=200), 160)  # these give the shorter report
+        survives(casts(exercise.Server)[:2], OUTAGE, 40, events=60_000)
 
 
 def costs_at_most(server, most, count, sentence):

@@ -248,3 +248,27 @@ class AsksOnlyTheCoordinator(Server):
 @bug("Cooperation")
 class AsksOnlyTheNext(Chain):
     """cannot get past a server of the chain that is down"""
+
+
+@bug("Everything")
+@dataclass
+class AbortsAfterAMinute(Server):
+    """aborts after its yes, when sixty questions have had no answer"""
+
+    asked: int = 0
+
+    def lose_patience(self, timer, ctx):
+        self.asked += 1
+        if self.asked > 60:
+            self.conclude(Abort(), ctx)
+        else:
+            super().lose_patience(timer, ctx)
+
+
+@bug("NoFaults")
+class OnlyS1Coordinates(Server):
+    """takes the address s1 for that of the coordinator"""
+
+    def begin(self, begin, ctx):
+        if self.me == "s1":
+            super().begin(begin, ctx)

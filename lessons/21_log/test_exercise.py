@@ -41,6 +41,13 @@ def withstands(server, faults, seeds, *, servers=(3,), clients=3, seconds=(2.5, 
     survives(casts, Schedule("", "", (Mix.of(*faults.split("|")),), seconds), seeds, events=seeds * EVENTS_OF_A_RUN)
 
 
+def outlasts(server, plot, seeds, *, servers=(3,), **more):
+    """Play a chain of faults from `check.fuzz.plots`. It needs idle clients, to make commands at the right moments."""
+    __tracebackhide__ = True
+    casts = [cast(count, 8, commands=0, server=server, **more) for count in servers]
+    survives(casts, Schedule("", "", (Mix.of(*plot.split("|")),)), seeds, events=3 * seeds * EVENTS_OF_A_RUN)
+
+
 @stage
 class TestNoFaults:
     """Nothing fails. Does every server deliver the same commands in the same order?"""
@@ -58,7 +65,9 @@ class TestLeader:
     @points(15, rubric="progress")
     def test_a_majority_goes_on_alone(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 5)]
-        survives(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 40)
+        survives(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 36)
+        renamed = cast(3, 3, first=9, server=exercise.Server)
+        survives(renamed, replace(SCHEDULES["calm"], seconds=(1.0,), minority_down=True), 4)
 
 
 @stage
@@ -95,11 +104,12 @@ class TestPartitions:
     @points(15, rubric="safety")
     def test_an_old_leader_does_no_harm(self, exercise):
         halves_wait(exercise.Server)
-        withstands(exercise.Server, "partition | cut hold skew race", 54, servers=(3, 4, 5))
+        withstands(exercise.Server, "partition | cut hold skew race", 36, servers=(3, 4, 5))
         withstands(exercise.Server, "cut-answerer skew | hold", 24)
         withstands(exercise.Server, "cut-writer", 16, servers=(4, 5), seconds=(2.5,))
         withstands(exercise.Server, "cut-follower", 20, seconds=(2.5,))
-        withstands(exercise.Server, "delay-voter", 45)
+        withstands(exercise.Server, "delay-voter", 30)
+        outlasts(exercise.Server, "outage", 4, servers=(3, 3, 3, 5))
 
 
 def halves_wait(server):
@@ -116,15 +126,19 @@ class TestAimedFaults:
 
     @points(15, rubric="safety")
     def test_a_leader_is_lost_at_the_worst_moment(self, exercise):
-        withstands(exercise.Server, "cut-writer cut-answerer | hold skew crash-sender", 45, seconds=(5.0,))
-        withstands(exercise.Server, "cut-writer cut-answerer cut-winner", 28, servers=(5,), seconds=(5.0,))
+        outlasts(exercise.Server, "hand-over | hold", 32, servers=(3, 3, 3, 5))
+        outlasts(exercise.Server, "rejoin | hold", 10)
+        outlasts(exercise.Server, "late-answers", 10)
+        withstands(exercise.Server, "cut-writer cut-answerer | hold skew crash-sender", 12, seconds=(5.0,))
+        withstands(exercise.Server, "cut-writer cut-answerer cut-winner", 12, servers=(5,), seconds=(5.0,))
         withstands(exercise.Server, "reset-writer", 80, clients=8, seconds=(1.0,))
         withstands(exercise.Server, "reset-writer crash-unwritten reset-midway", 20, clients=8, seconds=(2.5,))
 
     @points(10, rubric="safety")
     def test_two_servers_stand_at_once(self, exercise):
-        withstands(exercise.Server, "cut-starter cut-winner crash-voter | cut-answerer", 55, seconds=(2.5,))
-        withstands(exercise.Server, "cut-starter | delay-voter", 30, seconds=(5.0,))
+        outlasts(exercise.Server, "rivals | hold", 24)
+        withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 36, seconds=(2.5,))
+        withstands(exercise.Server, "cut-starter | delay-voter", 20, seconds=(5.0,))
 
 
 def picks_of(trace):
@@ -201,11 +215,14 @@ class TestSnapshots:
         if not exercise.Server.hears(Compact):
             raise NotWritten(tr("Server has no rule for Compact yet."))
         restarts_from_its_snapshot(exercise.Server)
+        outlasts(exercise.Server, "rejoin", 60, compact_every=1)
+        outlasts(exercise.Server, "late-answers", 20, compact_every=1)
+        outlasts(exercise.Server, "hand-over", 6, compact_every=1)
         long_runs = partial(withstands, exercise.Server, seconds=(5.0,))
         long_runs("reset-midway crash crash-sender", 10, compact_every=2)
-        withstands(exercise.Server, "crash lazy-disk | power partition", 36, servers=(3, 3, 5), compact_every=2)
-        withstands(exercise.Server, "cut-answerer crash-sender lazy-disk | tear cut-writer", 44, compact_every=2)
-        withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 40, compact_every=1)
+        withstands(exercise.Server, "crash lazy-disk | power partition", 21, servers=(3, 3, 5), compact_every=2)
+        withstands(exercise.Server, "cut-answerer crash-sender lazy-disk | tear cut-writer", 20, compact_every=2)
+        withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 20, compact_every=1)
         long_runs("reset-midway tear cut-answerer crash-sender", 10, clients=5, compact_every=2)
         long_runs("partition cut hold tear reset-writer", 14, clients=8, compact_every=1)
 

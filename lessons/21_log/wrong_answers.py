@@ -205,3 +205,7 @@ class MixesTheSnapshotIn(Server):
             self.snapshot = record
         else:
             super().restore(record)
+
+    def compact(self, compact, ctx):
+        if self.entries(compact.index - 1, compact.index):  # so that the damage shows in a delivery, not in an error
+            super().compact(compact, ctx)

@@ -180,3 +180,32 @@ class DropsTheLogBehindASnapshot(Server):
         self.change(record)
         if isinstance(record, Snapshot):
             self.log = []
+
+
+@bug("Snapshots")
+class WipesItsLogForTheLeadersSnapshot(Server):
+    """drops the entries behind a snapshot from the leader, also those that it has acknowledged"""
+
+    def install(self, news, ctx):
+        if news.term >= self.term and max(self.commit, self.snapshot.index) < news.snapshot.index < self.length():
+            self.save(LogRecord(news.snapshot.index, ()), ctx)
+        super().install(news, ctx)
+
+
+@bug("Snapshots")
+class InstallsALateSnapshot(Server):
+    """installs a snapshot that is newer than its own, although it has delivered more"""
+
+    def install(self, news, ctx):
+        if news.term >= self.term and news.snapshot.index > self.snapshot.index:
+            self.commit = 0
+        super().install(news, ctx)
+
+
+@bug("AimedFaults")
+class VoteNotForced(Server):
+    """its vote leaves before it is on disk"""
+
+    def save(self, record, ctx):
+        (ctx.append if isinstance(record, TermRecord) else ctx.force)(record)
+        self.change(record)

@@ -1,6 +1,8 @@
 """Known bugs of ZAB in election, discovery and synchronisation. Most are those of lessons 05 and 06 in this design."""
 
-from solution import AckEpoch, Diff, NewEpoch, NewLeader, Phase, Server, State, Truncate
+from dataclasses import dataclass
+
+from solution import Ack, AckEpoch, Diff, NewEpoch, NewLeader, Phase, Server, State, Truncate
 
 from consensus_lab.grading.projects import bug
 
@@ -248,3 +250,28 @@ class IgnoresLostConnections(Trusting):
 
     def lose(self, lost, ctx):
         pass
+
+
+@bug("AimedFaults")
+class AcknowledgesNewLeaderFirst(Server):
+    """has its reply to NewLeader above the line that forces it"""
+
+    def enter_epoch(self, news, ctx):
+        if self.is_meant(news, ctx):
+            self.phase, self.waited = Phase.BROADCAST, 0
+            ctx.reply(Ack(news.epoch, self.length()))
+            self.save(news, ctx)
+
+
+@bug("Partitions")
+@dataclass
+class DeliversWhenLeftAlone(Server):
+    """takes its history for committed when it has found no leader for twenty seconds"""
+
+    alone: int = 0
+
+    def tick(self, why, ctx):
+        self.alone = self.alone + 1 if self.state is State.LOOKING else 0
+        super().tick(why, ctx)
+        if self.alone > 200:
+            self.deliver_up_to(self.length(), ctx)

@@ -316,3 +316,7 @@ class SendsNewLeaderBeforeTheRest(Server):
         if self.is_in_step(fits, ctx):
             self.save(proposal, ctx)
             ctx.reply(Ack(self.current_epoch, proposal.index))
+
+    def compact(self, compact, ctx):
+        if self.entries(compact.index - 1, compact.index):  # so that the damage shows in a delivery, not in an error
+            super().compact(compact, ctx)

@@ -37,11 +37,12 @@ def stores(exercise, servers=3, clients=3, **more):
         raise Refuted(str(error)) from None
 
 
-def withstands(exercise, faults, seeds, *, servers=(3,)):
+def withstands(exercise, faults, seeds, *, servers=(3,), **more):
     """Play runs with the kinds of faults before the bar, and now and then with those behind it."""
     __tracebackhide__ = True
     schedule = Schedule("", "", (Mix.of(*faults.split("|")),), (2.5, 5.0))
-    survives([stores(exercise, count) for count in servers], schedule, seeds, events=seeds * EVENTS_OF_A_RUN)
+    casts = [stores(exercise, count, **more) for count in servers]
+    survives(casts, schedule, seeds, events=seeds * EVENTS_OF_A_RUN)
 
 
 def reads_write_nothing(exercise):
@@ -73,7 +74,10 @@ class TestNoFaults:
 
     @points(15, rubric="safety")
     def test_the_answers_are_those_of_one_server(self, exercise):
-        survives([stores(exercise, count) for count in (3, 5)], "calm", 8)
+        survives([stores(exercise, count) for count in (3, 5)], "calm", 6)
+        operations = "Put(k, 0); Get(k); Add(k, -5); Add(k, 5); Get(k); Put(x, 0); Get(x); Get(z); Add(z, 0); Get(z)"
+        script = [line for operation in operations.split("; ") for line in call("c2", operation)]
+        performed(stores(exercise, calls=0, first=9), script, 1)
 
 
 @stage
@@ -89,6 +93,7 @@ class TestRetries:
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [])
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [f"crash {leader}"])
         delivers_old_requests(stores(exercise, calls=0))
+        loses_a_reply(stores(exercise, clients=6, calls=0), much_later)
 
 
 @stage
@@ -110,7 +115,7 @@ class TestFastReads:
     def test_a_read_needs_no_entry(self, exercise):
         reads_write_nothing(exercise)
         withstands(exercise, "power | lazy-disk reset", 16)
-        withstands(exercise, "leader | rolling reset", 16)
+        withstands(exercise, "leader | rolling reset", 10)
         loses_what_a_read_sends(stores(exercise, calls=0))
         leads_again(stores(exercise, clients=5, calls=0))
 
@@ -122,10 +127,12 @@ class TestOldLeaders:
     @points(30, rubric="safety")
     def test_a_replaced_leader_gives_no_old_value(self, exercise):
         reads_write_nothing(exercise)
-        for count, seed in ((3, 1), (3, 2), (5, 1)):
-            oversleeps(stores(exercise, count, calls=0), seed)
-        withstands(exercise, "partition reset reach | hold pause skew", 24, servers=(3, 5))
-        withstands(exercise, "cut-answerer reach | cut-writer hold reset", 20, servers=(3, 3, 5))
+        for count, seed, before in ((3, 1, "Get(x)"), (3, 2, "Get(x)"), (5, 1, "Get(x)"), (3, 1, "Put(y, 1)")):
+            oversleeps(stores(exercise, count, calls=0), seed, before)
+        withstands(exercise, "hand-over | hold", 20, servers=(3, 3, 3, 5), clients=8, calls=0)
+        withstands(exercise, "outage", 4, clients=6, calls=0, first=9)
+        withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
+        withstands(exercise, "cut-answerer reach | cut-writer hold reset", 12, servers=(3, 3, 5))
         withstands(exercise, "pause reach | clock delay", 12)
 
 
@@ -144,15 +151,20 @@ def restart_all(leader, others):
     return [f"{verb} {server}" for verb in ("crash", "recover") for server in (leader, *others)]
 
 
+def much_later(leader, others):
+    """A table that forgets old rows, by their age or by their number, has forgotten that of c1 after this."""
+    return [line for turn in range(35) for line in (*call(f"c{2 + turn % 5}", "Add(y, 1)"), "run for 1 s")]
+
+
 def picks_of(trace):
     return [Pick(step.choice, step.world.now) for step in trace]
 
 
-def performed(played, script, seed):
-    """The trace of a script, which begins when a write and a read were served. Raises Refuted for a wrong answer."""
+def performed(played, script, seed, second="Get(x)"):
+    """The trace of a script, which begins when two requests were served. Raises Refuted for a wrong answer."""
     __tracebackhide__ = True
     seed += seed_offset()
-    lines = [*call("c1", "Put(x, 1)"), *call("c1", "Get(x)"), "run for 0.5 s", *script]
+    lines = [*call("c1", "Put(x, 1)"), *call("c1", second), "run for 0.5 s", *script]
     trace = trace_of(played.claiming(), "\n".join(lines), seed=seed)
     for violation in trace[-1].world.violations(played.invariants):
         refute(Campaign(played, ()), Failure(seed, CALM, ClaimFailed(violation), picks_of(trace)))
@@ -217,24 +229,25 @@ def leads_again(played, seed=1):
     crashed = max(place for place, step in enumerate(trace) if isinstance(step.choice, Crash))
     steps = next((count for count, step in enumerate(trace[crashed:]) if step.world.processes[first].leads), 0)
     reads = [line for client in played.clients[1:] for line in (f"submit {client} Call(Get(x))", "run for 0.02 s")]
-    performed(played, [*script, f"run {steps}", *reads, "run for 0.2 s"], seed)
+    for loss in ([], links("reset", [first], [third])):  # without its first messages, a read overtakes its election
+        performed(played, [*script, f"run {steps}", *loss, *reads, "run for 0.2 s"], seed)
 
 
-def oversleeps(played, seed):
+def oversleeps(played, seed, before="Get(x)"):
     """The leader stands still in the middle of a read, while the others elect a new one and change the value.
 
     When it wakes, it gets a read of another client and the next read of the same client. Only then come its timers,
     and what the others have sent for the first read. With five servers, one follower sleeps with it, and still takes
-    it for the leader.
+    it for the leader. If only writes come `before`, it stands still in its very first read.
     """
     __tracebackhide__ = True
     servers = leader_first(played, seed)
     few, many = servers[: len(servers) // 2], servers[len(servers) // 2 :]
-    script = [*call("c1", "Get(x)"), *links("cut", [*many, "c1"], few), "submit c2 Call(Get(x))", "run for 0.07 s"]
+    script = [*call("c3", before), *links("cut", [*many, "c1"], few), "submit c2 Call(Get(x))", "run for 0.07 s"]
     script += [*links("cut", ["c2"], few), *links("cut", few, many), *(f"pause {server}" for server in few)]
     script += [*call("c1", "Put(x, 2)"), "run until c2.open = None", *links("cut", ["c2", "c3"], many)]
     script += [*links("reset", ["c2"], few), *links("heal", ["c2"], few)]  # the retries of the first read are lost
     script += ["submit c3 Call(Get(x))", "submit c2 Call(Get(x))", *(f"resume {server}" for server in few)]
     script += [f"deliver c3 -> {few[0]} Request"]
     script += ["run for 0.06 s", *links("heal", many, few), *links("heal", few, many)]
-    performed(played, [*script, "run for 0.5 s"], seed)
+    performed(played, [*script, "run for 0.5 s"], seed, before)

@@ -277,3 +277,31 @@ class ForgetsHowFarItWas(QuorumStore):
     def restore(self, record):
         if not isinstance(record, Reached):
             super().restore(record)
+
+
+@bug("FastReads")
+class MarksWithoutItsPromise(Store):
+    """takes its marker of an earlier term, which the log delivers again, for a sign that it has caught up"""
+
+    def marker(self):
+        return f"{self.me} leads".encode()
+
+
+@bug("OldLeaders")
+class TakesItsMarkerForAConfirmation(Store):
+    """answers the waiting reads when its marker is delivered, also those that came after it was acknowledged"""
+
+    def apply(self, entry, ctx):
+        for read in list(self.reads.values()) if self.is_my_marker(entry.command) else ():
+            self.finish(read, ctx)
+        super().apply(entry, ctx)
+
+
+@bug("Retries")
+class KeepsFourRows(Store):
+    """drops the oldest row of its table when a fifth client comes"""
+
+    def apply_once(self, request):
+        super().apply_once(request)
+        if len(self.replies) > 4:
+            del self.replies[next(iter(self.replies))]

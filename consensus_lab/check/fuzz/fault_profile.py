@@ -78,6 +78,7 @@ PLOTS = {
     "hand-over": "bare majorities take turns, and servers crash just when they have been synchronised",
     "rejoin": "a former leader comes back with a longer or conflicting log, and its synchronisation is interrupted",
     "late-answers": "a leader gets a follower's answers late, and is cut off when it has acted on them",
+    "rivals": "the voters of a new leader restart at once, and elect a second one",
 }
 """Whole chains of faults, of which a seed plays at most one: see `plots`."""
 KINDS = MENU | AIMED | AMBUSHES | PLOTS

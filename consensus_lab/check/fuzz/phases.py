@@ -74,10 +74,6 @@ class Outside(NamedTuple):
     processes: Mapping[Address, Process]
 
 
-def _is_read(request: object) -> bool:
-    return isinstance(request, Call) and verb_and_arguments(request.operation)[0] in ("get", "read")
-
-
 class Phases:
     """Plays one run."""
 
@@ -133,10 +129,7 @@ class Phases:
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
         if plots := [kind for kind in plan.profile.kinds if kind in PLOTS]:
-            plotter = Plotter(run, plan.often, plots[run.below(len(plots))], self._ask_for)
-            start_faults(run)
-            plotter.play(self.schedule.steps, self.schedule.most_events)
-            plotter.leave()
+            Plotter(run, plan.often, plots[run.below(len(plots))], self._ask_for).play(self.schedule)
             return
         adversary = Ambusher(run, plan.often)
         run.watch = adversary.saw if adversary.kinds else None
@@ -227,7 +220,8 @@ class Phases:
     def _request(self, busy: Container[Address] = (), reads: bool | None = None) -> bool:
         """Submit the next request. False if there is none, or if it is for a busy node or not of the wanted kind."""
         asked = self.service.request(self.run.cast, self._number + 1, self.run.below)
-        if not asked or any(to in busy or reads not in (None, _is_read(content)) for to, content in asked):
+        is_read = any(isinstance(each, Call) and verb_and_arguments(each.operation)[0] == "get" for _, each in asked)
+        if not asked or any(to in busy for to, _ in asked) or reads not in (None, is_read):
             return False
         self._number += 1
         self._asked += asked

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain, takewhile
 from typing import NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_message
@@ -20,10 +21,11 @@ from consensus_lab.check.fuzz.aimed import MOMENT
 from consensus_lab.check.fuzz.ambushes import Ambusher
 from consensus_lab.check.fuzz.events import Delivery, Event, disk_sync
 from consensus_lab.check.fuzz.fault_profile import PLOTS, QUANTILES
-from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled
+from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled, start_faults
 from consensus_lab.check.fuzz.nodes import Step
+from consensus_lab.check.fuzz.schedules import Schedule
 from consensus_lab.check.fuzz.simulation import Run
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import Address, Links
 from consensus_lab.sim import Cut
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
@@ -36,10 +38,8 @@ IDLE_DISK = (microseconds(ELECTION),) * QUANTILES
 
 
 class Wait(NamedTuple):
-    """For at most so many seconds. `until` is asked after every event."""
-
-    seconds: float
-    until: Callable[[], object] = bool
+    seconds: float  # at most
+    until: Callable[[], object] = bool  # asked after every event
 
 
 Plot = Iterator[Wait]
@@ -55,35 +55,32 @@ class Plotter(Ambusher):
         self._announced: set[Hashable] = set()
         self._writing: set[Address] = set()
 
-    def play(self, steps: int | None, most: int) -> None:
-        """Play the plot, for at most `steps` events if that is given, and else for `most`."""
-        run = self.run
-        plots = dict(zip(PLOTS, (self._outage, self._hand_over, self._rejoin, self._late_answers), strict=True))
-        most = steps or (OUTAGE_EVENTS if self.kind == "outage" else most)
+    def play(self, schedule: Schedule) -> None:
+        run, plots = self.run, (self._outage, self._hand_over, self._rejoin, self._late_answers, self._rivals)
+        most = schedule.steps or (OUTAGE_EVENTS if self.kind == "outage" else schedule.most_events)
         run.watch, run.profile = self.saw, replace(run.profile, disk=IDLE_DISK)
-        for seconds, until in plots[self.kind]():
+        start_faults(run)
+        for seconds, until in takewhile(lambda _: run.events < most, plots[list(PLOTS).index(self.kind)]()):
             run.claims.check()
             deadline = run.now + microseconds(seconds)
             while run.events < most and not until():
                 if not run.advance(deadline):
                     run.now = deadline if run.next_due() else run.now
                     break
-            if run.events >= most:
-                break
+        self._keep_from_itself()
+        run.claims.check()
         self._repair(sorted(run.cuts))
+        self.leave()
         for me in run.servers:
             run.schedule(Run.sync, me, 0)
 
     def saw(self, me: Address, event: Event, step: Step) -> None:
-        if self.kinds:
-            super().saw(me, event, step)
+        super().saw(me, event, step)
         deeds, node = self._deeds, step.after.node
         if isinstance(event, Delivery):
             deeds[me, event.sender] += 1
-        if step.written or (step.deeds and step.deeds.records):
-            deeds[me, "writes"] += 1
-        if step.sent:
-            deeds[me, "sends"] += 1
+        deeds[me, "writes"] += bool(step.written or (step.deeds and step.deeds.records))
+        deeds[me, "sends"] += bool(step.sent)
         if step.decided:
             values = {freeze_message(each.value) for _, each in step.decided}
             deeds[me, "announces"] += 1
@@ -104,8 +101,6 @@ class Plotter(Ambusher):
         if node is not None and node.held and me not in run.absent:
             run.take(me, disk_sync(me, node.held[0][0] - node.synced))
 
-    # -- what plots are made of ---------------------------------------------------------------------------------------
-
     def _next(self, deed: str, nodes: Sequence[Address], times: int = 1, seconds: float = ELECTION) -> Wait:
         """Until these nodes have done this so many more times. An address stands for getting a message from there."""
         keys, count = [(me, deed) for me in nodes], self._deeds.__getitem__
@@ -121,6 +116,13 @@ class Plotter(Ambusher):
     def _others(self, *these: Address) -> list[Address]:
         return shuffled([me for me in self.run.servers if me not in these], self.run)
 
+    def _majority(self, *first: Address) -> list[Address]:
+        return [*first, *self._others(*first)][: len(self.run.servers) // 2 + 1]
+
+    def _successors(self, group: Sequence[Address], lost: Address) -> list[Address]:
+        """A majority without this server, that shares as few servers with the group as it can."""
+        return self._majority(*sorted(self._others(lost), key=group.__contains__))
+
     def _apart(self, group: Sequence[Address]) -> None:
         self._cut_only(self.kind, group, self._others(*group))
 
@@ -128,10 +130,19 @@ class Plotter(Ambusher):
         self.run.inject(self.kind, Cut, not_cut(self.run, links))
         self.run.cuts.update(links)
 
+    def _keep_from_itself(self, servers: Sequence[Address] = ()) -> None:
+        """Only these servers' messages to themselves wait. In the trail they are just late: no such link can be cut."""
+        run, own = self.run, [(me, me) for me in self.run.servers]
+        run.cuts.difference_update(own)
+        run.cuts.update((me, me) for me in servers if run.cast.links is Links.FIFO)
+        run.links_healed(own)
+
     def _elect(self, group: Sequence[Address]) -> Plot:
         """Only this group is connected. Reads arrive from the moment at which one of it leads."""
         self._apart(group)
         yield Wait(ELECTION, lambda: self._leaders(group))
+        if not self.run.below(4):  # its first messages are lost, so a read can overtake them
+            self._reset(self.run, (self._leader(group), self._others(self._leader(group)), self.kind))
         for hops in range(3):
             self.run.schedule(lambda run, reads: self.ask(reads), True, microseconds(hops * HOP))
 
@@ -142,36 +153,35 @@ class Plotter(Ambusher):
             self.ask(False)
             yield self._next("is first", group)
 
-    def _propose(self, entries: int) -> Plot:
+    def _reign(self, group: Sequence[Address], entries: int) -> Plot:
+        return chain(self._elect(group), self._commit(group, entries))
+
+    def _propose(self, entries: int, *cut_off: Address) -> Plot:
+        self._apart(cut_off)
         for _ in range(entries):
             self.ask(False)
         yield Wait(2 * HOP)
 
-    def _lose_memory(self, servers: Sequence[Address]) -> None:
+    def _lose_memory(self, servers: Sequence[Address], one_in: int = 3) -> None:
         """Those restart that have something to lose, and now and then another."""
         run = self.run
         for me in servers:
-            if me in servers_up(run) and (run.states[me].unwritten or not run.below(3)):
+            if me in servers_up(run) and (run.states[me].unwritten or not run.below(one_in)):
                 run.crash_keeping(me, run.below(run.states[me].unwritten) * run.below(2), False, self.kind, MOMENT)
                 run.claims.check()
 
-    # -- the plots ----------------------------------------------------------------------------------------------------
-
     def _outage(self) -> Plot:
         """Silence proves nothing, however long it lasts. A server that acts on it at last contradicts the others."""
-        run = self.run
+        run, victim = self.run, self._others()[0]
         if run.cast.clients:
-            yield Wait(ELECTION, lambda: self._leaders(run.servers))
-            yield from self._commit(run.servers, 2)
-            victim = self._leader(run.servers) if run.below(2) else self._others()[0]
+            yield from self._reign(run.servers, 2)
+            victim = self._leader(run.servers) if run.below(4) else victim
         else:
-            victim = self._others()[0]
             yield self._next(("sends", "writes")[run.below(2)], [victim], 1 + run.below(2))
-        others = self._others(victim)
-        side = [victim, *others[: run.below(len(others) // 2)]]
-        self._hold([(other, me) for other in others for me in side if other not in side])
+        side = [victim, *self._others(victim)[: run.below((len(run.servers) - 1) // 2)]]
+        self._hold([(other, me) for other in run.servers for me in side if other not in side])
         yield Wait(HOP * run.below(3))  # its last words may still arrive
-        self._apart(side)
+        yield from self._propose(1, *side)
         self._lose_memory(run.servers)
         for pause in range(1, 300) if run.cast.clients else ():
             self.ask(pause % 3 == 0)
@@ -186,21 +196,30 @@ class Plotter(Ambusher):
         """
         run, group = self.run, self._majority()
         for _ in range(3):
-            yield from self._elect(group)
-            yield from self._commit(group, 2)
+            yield from self._reign(group, 2)
             leader = rival = self._leader(group)
-            yield from self._strand(leader, entries := run.below(3))
+            yield from self._propose(entries := run.below(3), leader)
             if entries and run.below(3):
                 yield from self._elect(group := self._successors(group, leader))
-                yield Wait(8 * HOP * run.below(2))  # some designs take no entry before their followers are in step
-                yield from self._strand(rival := self._leader(group), 1)
+                yield self._next("writes", [rival := self._leader(group)], 3 * run.below(3), 8 * HOP)  # it takes office
+                yield from self._propose(1, rival)
             if entries:
-                yield from self._elect(group := [leader, *self._others(leader, rival)][: len(group)])
+                yield from self._elect(group := self._majority(leader, *self._others(leader, rival)))
                 yield self._next("is first", group)
             self._lose_memory(group)
-            group = self._successors(group, leader)
-        yield from self._elect(group)
-        yield from self._commit(group, 2)
+            group = self._successors(group, leader if run.below(3) else group[-1])
+        yield from self._reign(group, 2)
+
+    def _rivals(self) -> Plot:
+        """The voters of the first leader restart before it has committed anything, and elect a second one."""
+        run = self.run
+        yield self._next("sends", run.servers)
+        yield from self._elect(group := self._majority(max(run.servers, key=lambda me: self._deeds[me, "sends"])))
+        yield self._next("writes", [first := self._leader(group)], run.below(5), 8 * HOP)
+        yield from self._propose(1, first)
+        self._lose_memory([me for me in group if me != first], 1)
+        yield from self._reign(group := self._successors(group, first), 2)
+        yield from self._reign(self._successors(group, self._leader(group)), 1)
 
     def _rejoin(self) -> Plot:
         """A former leader comes back with a log that is too long, or in conflict with that of its successor.
@@ -210,34 +229,22 @@ class Plotter(Ambusher):
         """
         run = self.run
         yield from self._elect(group := self._majority())
-        old = self._leader(group)
-        self._hold([(old, old)][: run.below(4)])
+        self._keep_from_itself([old := self._leader(group)][: run.below(4)])
         yield from self._commit(group, 3 + run.below(2))
-        yield from self._strand(old, (1, 4)[run.below(2)])
+        yield from self._propose((1, 4)[run.below(2)], old)
         self._crash(run, (old, self.kind))
-        heal(run, [(old, old)])
-        yield from self._elect(group := self._successors(group, old))
-        yield from self._commit(group, 2 * run.below(2))
-        yield from self._strand(leader := self._leader(group), run.below(3))
-        self._apart(group := list(dict.fromkeys([leader, *self._others(*group), *group]))[: len(group)])
-        yield self._next("announces", [old]) if run.below(2) else self._next("writes", [old], 1 + run.below(5))
+        self._keep_from_itself()
+        yield from self._reign(group := self._successors(group, old), 2 * run.below(2))
+        yield from self._propose(run.below(3), leader := self._leader(group))
+        self._apart(group := self._majority(leader, *self._others(*group)))
+        early = self._next("writes", [old], 1 + run.below(5)), self._next(old, [leader], 1 + run.below(2))
+        yield early[run.below(2)] if run.below(2) else self._next("announces", [old])
         self._hold(last := [(leader, old)])
-        yield Wait(0 if run.states[old].unwritten else HOP)  # it crashes in a write, or after its acknowledgement
+        yield Wait(0 if old in self._writing else HOP)  # it crashes in a write, or after its acknowledgement
         heal(run, last)
-        self._lose_memory(group)
-        yield from self._elect(group := self._successors(group, leader))
-        yield from self._commit(group, 2)
-
-    def _majority(self) -> list[Address]:
-        return self._others()[: len(self.run.servers) // 2 + 1]
-
-    def _strand(self, leader: Address, entries: int) -> Plot:
-        self._apart([leader])
-        yield from self._propose(entries)
-
-    def _successors(self, group: Sequence[Address], leader: Address) -> list[Address]:
-        """A majority without the leader, that shares as few servers with its group as it can."""
-        return sorted(self._others(leader), key=group.__contains__)[: len(group)]
+        self._lose_memory([old], 1)
+        if run.below(2):  # otherwise it stays, and must notice what the other has lost
+            yield from self._reign(self._successors(group, leader), 2)
 
     def _late_answers(self) -> Plot:
         """A leader acts on old news of a follower, and sends it entries or a snapshot that it is already past.
@@ -245,13 +252,11 @@ class Plotter(Ambusher):
         Meanwhile only this follower gets the newest entries. If it drops them, they are lost with the leader.
         """
         run = self.run
-        yield Wait(ELECTION, lambda: self._leaders(run.servers))
-        yield from self._commit(run.servers, 2)
+        yield from self._reign(run.servers, 2)
         yield Wait(3 * HOP)
         leader = self._leader(run.servers)
         late, *rest = others = self._others(leader) or [leader]
-        there, back = (leader, late), (late, leader)
-        has_gap = run.below(3) > 0
+        there, back, has_gap = (leader, late), (late, leader), run.below(3) > 0
         self._hold([(me, leader) for me in others] + [there] * has_gap)
         yield from self._propose(2 + run.below(3))
         self._hold([(leader, me) for me in rest])
@@ -259,7 +264,8 @@ class Plotter(Ambusher):
             self._reset(run, (leader, [late], self.kind))
             heal(run, [there, back])
             yield Wait(HOP)  # both hear of the broken connection
-        self._hold([back, (late, late)])
+        self._hold([back])
+        self._keep_from_itself([late])
         yield from self._propose(2)
         for _ in range(1 + run.below(4) // 3):  # its answers arrive one by one
             heal(run, [back])
@@ -271,7 +277,6 @@ class Plotter(Ambusher):
         yield self._next("writes", [late], 2 * (1 + run.below(4) // 3), 8 * HOP)
         self._hold([there])
         yield Wait(HOP)
-        heal(run, [(late, late)])
+        self._keep_from_itself()
         if run.below(4):
-            yield from self._elect(others)
-            yield from self._commit(others, 2)
+            yield from self._reign(others, 2)

@@ -1,0 +1,32 @@
+"""A plot does only what a `World` can repeat, and refuses no right protocol."""
+
+from dataclasses import replace
+
+import pytest
+
+from consensus_lab.check.fuzz import Campaign, Mix, Schedule
+from consensus_lab.check.fuzz.fault_profile import PLOTS
+from consensus_lab.kernel import Invariant
+from consensus_lab.protocols import replicated_log
+from consensus_lab.scenarios.targets import cast_of
+from tests.check.fuzz import raft
+from tests.check.fuzz.runs import as_steps
+
+pytestmark = [pytest.mark.long, pytest.mark.parametrize("plot", PLOTS)]
+
+
+def schedule_of(plot: str) -> Schedule:
+    return Schedule("", "", (Mix.of(plot, "hold"),), steps=600)
+
+
+def test_right_protocols_withstand_it(plot: str, first_seed: int, amount):
+    for cast in (replicated_log.cast(3, 6), replicated_log.cast(2), raft.cast(5), cast_of("two-phase-commit", {})):
+        campaign = Campaign(cast, (), schedule=schedule_of(plot))
+        assert campaign.run(range(first_seed, first_seed + amount(2, soak=100))) is None
+        assert campaign.statistics.struck[plot]
+
+
+def test_a_world_repeats_it(plot: str, first_seed: int):
+    doomed = replace(replicated_log.cast(3, 6), eventually=(Invariant("NEVER", "", lambda view: "never"),))
+    failure = Campaign(doomed, (), schedule=replace(schedule_of(plot), patience=0.0)).failure(first_seed)
+    assert len(as_steps(doomed, failure.trail)) == len(failure.trail)
