@@ -18,6 +18,7 @@ from consensus_lab.check.engine.bounds import Bound
 from consensus_lab.check.engine.repeated_steps import ADVICE
 from consensus_lab.check.engine.search import Found
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.trace import NOT_FAILED, Failed
 from consensus_lab.sim import Choice, Deliver, Duplicate, Impossible, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.sim.step_sentences import sentence
@@ -39,6 +40,7 @@ class Story:
     way: str = "The shortest run"
     found_by: str = "search"
     starts: bool = True  # False if a rule raised at the start: then there is no world to look at
+    failed: Failed = NOT_FAILED
 
     @cached_property
     def sentences(self) -> tuple[str, ...]:
@@ -47,7 +49,7 @@ class Story:
 
     def keep(self) -> Path:
         """Save the run as a trace, with a sentence before each step and the ending after the last."""
-        return keep(self.trace, self.cast, self.found_by, self.captions())
+        return keep(self.trace, self.cast, self.found_by, self.captions(), self.failed)
 
     def captions(self) -> dict[int, list[str]]:
         """The sentences before each step and after the last."""
@@ -106,7 +108,12 @@ def tell_failure(cast: Cast, failure: RuleFailed) -> Story:
 def _failing(cast: Cast, choices: Sequence[Choice], failure: RuleFailed) -> Story:
     """The steps before the rule that raised."""
     steps = play(cast, choices[:-1])
-    return Story(cast, WorldTrace(steps), f"{failure} (on '{choices[-1]}', the next step)")
+    return Story(
+        cast,
+        WorldTrace(steps),
+        f"{failure} (on '{choices[-1]}', the next step)",
+        failed=Failed.by_raising(choices[-1], None),
+    )
 
 
 def repeating(choices: Sequence[Choice]) -> tuple[Choice, ...]:

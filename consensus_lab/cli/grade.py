@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import Any, NoReturn
 
 import click
 
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, write
 from consensus_lab.cli.grade_report import own_test_lines, report_lines, say
+from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.again.alone import play_again
 from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade
 from consensus_lab.grading.own_tests import grade_own_tests
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, suspicion
-from consensus_lab.grading.workbook import open_workbook
+from consensus_lab.grading.workbook import Workbook, open_workbook
 from consensus_lab.language.sentences import tr
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
@@ -61,6 +64,9 @@ EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudge
     help="Grade your own tests instead of exercises. They get a point for each known wrong answer that they refute.",
 )
 @click.option("--all", "every", is_flag=True, help="Show every failure, not only the first of each exercise.")
+@click.option("--again", is_flag=True, help="Run only the case that failed last, with its prints and breakpoints.")
+@click.option("--debug", is_flag=True, help="Like --again, and stop in the debugger at the step that went wrong.")
+@click.option("--step", type=click.IntRange(min=0), metavar="N", help="Like --debug, but stop at this step of a run.")
 @click.option("--coverage", is_flag=True, help="Also show which rules the tests reach, in which states.")
 @click.option(
     "--timeout",
@@ -73,7 +79,7 @@ EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudge
 @click.option(
     "--strict/--lenient",
     default=None,
-    help="Strict: no points for an exercise whose rule is deleted, or that uses the library's rule or a story's end "
+    help="Strict: no points for an exercise that uses the library's rule or a story's end "
     "in any way, because then the library gives the answer. By default gradescope and junit reports are strict, and "
     "all others lenient. Every report names such exercises.",
 )
@@ -89,6 +95,7 @@ def command(
     timeout: float,
     memory: float,
     strict: bool | None,
+    **loop: Any,
 ) -> None:
     """Grade LESSON_OR_FILE: a lesson's name, the folder in which you started it, or a file of exercises.
 
@@ -101,6 +108,8 @@ def command(
     """
     book = open_workbook(lesson)
     only = book.lesson.exercise_named(exercise).name if exercise else ""
+    if loop["again"] or loop["debug"] or loop["step"] is not None:
+        again(book, only or book.next.name, loop["debug"], loop["step"], every)
     counts = any(form in STRICT for form, _ in reports) if strict is None else strict
     try:
         if own_tests is not None:
@@ -126,6 +135,27 @@ def command(
         if not_kept:
             say("  " + tr("Your progress is not stored: {not_kept}", not_kept=not_kept))
     sys.exit(EXIT_CODES.get(report.status, ExitCode.FAILED))
+
+
+def again(book: Workbook, exercise: str, debug: bool, step: int | None, every: bool) -> NoReturn:
+    """Play the failing case of an exercise, and print it."""
+    if any(map(click.get_current_context().params.get, ("json_file", "reports", "tests", "own_tests", "coverage"))):
+        fail(tr("one case gives no marks: leave out the options for reports and other tests"), ExitCode.BAD_INPUT)
+    try:
+        played = play_again(book, exercise, debug or step is not None, step)
+    except GraderFailed as error:
+        fail(str(error), ExitCode.INCONCLUSIVE)
+    print_steps(played.steps, printed=played.printed)
+    for number, sentence in enumerate(played.sentences, 1):
+        say(f"   -  {sentence}")
+        print_output(played.printed.get(number, ""), " " * 8)
+    print_later_output(played.printed, len(played.steps or played.sentences), every)
+    for line in ("", *played.verdict.sentence.splitlines()):
+        say(line)
+    if played.verdict.code is not ExitCode.FAILED:
+        number = book.lesson.exercise_named(exercise).number
+        say(tr("To try all cases: consensus-lab grade {typed} {number}", typed=book.typed, number=number))
+    sys.exit(played.verdict.code)
 
 
 def counted(report: Report, strict: bool) -> Report:

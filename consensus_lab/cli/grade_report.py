@@ -24,6 +24,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
 
@@ -52,6 +53,7 @@ def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
     pending = [name for name in report.exercises if name not in (*report.passed, *report.absent)]
     for name, results in report.exercises.items():
         yield from exercise_lines(numbers.get(name, 0), results, every, at_length=every or name in pending[:1])
+        yield from again_lines(book, numbers.get(name, 0), results)
     for error in report.errors:
         yield "\n" + textwrap.indent(error, "  ")
     yield "\n  " + report.points
@@ -62,13 +64,21 @@ def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
     yield from ("", *report.coverage) if report.coverage else ()
 
 
+def again_lines(book: Workbook, number: int, results: tuple[Result, ...]) -> Iterator[str]:
+    """The command that repeats the failure of an exercise."""
+    if number and verdict(results) == "fail" and not not_passed(results)[0].hidden:
+        yield "      " + tr("Only this case again (--debug stops where it goes wrong):")
+        yield f"        consensus-lab grade {book.typed} {number} --again"
+
+
 def lint_quietly(book: Workbook) -> list[Finding]:
     """What lint finds in the exercises. Nothing if the file is not valid Python.
 
     The guards of a project know better what lint only suspects: they let a cache and a printed time pass.
     """
     try:
-        found = lint_file(book.exercise)
+        with unnoticed():
+            found = lint_file(book.exercise)
         return [each for each in found if not book.lesson.is_project or each.remedy not in (CLOCK, DICE, SHARED)]
     except BadInput:
         return []

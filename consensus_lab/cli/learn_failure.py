@@ -7,7 +7,11 @@ is told in sentences already, the end is shown: in its beginning all is still we
 from __future__ import annotations
 
 import re
+import signal
+import subprocess
+import sys
 from collections.abc import Sequence
+from pathlib import Path
 
 import click
 
@@ -51,3 +55,13 @@ def _part_of(details: list[str], width: int, room: int) -> list[str]:
     while sum(map(len, run)) >= room:
         del run[0]
     return [more, *(row for rows in run for row in rows)]
+
+
+def debug_case(file: Path, number: int) -> None:
+    """Run the failing case in the debugger, and wait until its end has been read. Ctrl-C is the debugger's."""
+    before = signal.signal(signal.SIGINT, lambda *_: None)
+    try:
+        subprocess.run([sys.executable, "-m", "consensus_lab", "grade", file, str(number), "--debug"], check=False)
+    finally:
+        signal.signal(signal.SIGINT, before)
+    click.pause(tr("Press any key to go back."))

@@ -12,9 +12,18 @@ from dataclasses import dataclass, field
 
 import click
 
-from consensus_lab.cli.grade_report import added_lines, exercise_lines, not_passed, offer, say, verdict, verdict_line
+from consensus_lab.cli.grade_report import (
+    added_lines,
+    again_lines,
+    exercise_lines,
+    not_passed,
+    offer,
+    say,
+    verdict,
+    verdict_line,
+)
 from consensus_lab.cli.keyboard import Read, single_keys
-from consensus_lab.cli.learn_failure import rows_of, short_failure
+from consensus_lab.cli.learn_failure import debug_case, rows_of, short_failure
 from consensus_lab.cli.learn_questions import Questions
 from consensus_lab.cli.stage_report import after_a_stage, progress_bar, whole_solution
 from consensus_lab.cli.terminal_lines import in_rows, paragraphs, terminal_width
@@ -126,7 +135,7 @@ class LearnSession:
             return self._go_to(self.exercise if self.exercise in added else added[0])
         if key in ("\n", "\r"):
             return True
-        shown = {"h": self._hints, "l": self._list, "s": self._solution, "o": self._open}.get(key)
+        shown = {"h": self._hints, "l": self._list, "s": self._solution, "o": self._open, "d": self._debug}.get(key)
         self.below = list(shown()) if shown else []
         return False
 
@@ -225,6 +234,7 @@ class LearnSession:
             yield from short_failure(self._failure, width, room - len(rows_of([first, *after], width)))
         elif results:
             yield from exercise_lines(number, results, every=False, at_length=True)
+            yield from again_lines(self.book, number, results)
         yield from after
 
     @property
@@ -266,6 +276,8 @@ class LearnSession:
         yield tr("h hint")
         if self._command():
             yield tr("o open the screen where it fails")
+        if self._failure and self._failure.written and self.questions is None:
+            yield tr("d debug")
         if self.has_passed and (self.book.is_finished or not self.book.lesson.is_project):
             yield tr("s solution")
         yield from (tr("l list"), tr("r reset"), tr("q quit"))
@@ -297,6 +309,13 @@ class LearnSession:
     def _command(self) -> str:
         """The command that opens the screen at the failure, or an empty text."""
         return command_in(self._failure.message) if self._failure else ""
+
+    def _debug(self) -> list[str]:
+        if self._failure is None:
+            return [tr("There is no failure to show.")]
+        click.clear()
+        debug_case(self.book.exercise, self.exercise.number)
+        return []
 
     def _open(self) -> Iterator[str]:
         if command := self._command():

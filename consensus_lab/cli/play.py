@@ -16,6 +16,7 @@ from consensus_lab.kernel.extras import install_command
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, is_free
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import refuse_unknown
@@ -72,6 +73,7 @@ def command(
 
     Without SCENARIO it opens a start page with all stories of the course.
     """
+    click.get_current_context().with_resource(breakpoints())  # the screen has the terminal, so no debugger can
     board = chosen_board(scenario, nodes, parameters, step)
     if attach is not None and (scenario is not None or step is not None):
         fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", ExitCode.BAD_INPUT)

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 
 import click
 
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import ScenarioName
-from consensus_lab.cli.report import print_result, print_steps
+from consensus_lab.cli.report import print_later_output, print_result, print_steps
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import Record, read
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace, replay
+from consensus_lab.scenarios.debugging import debugged
+from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace
+from consensus_lab.scenarios.rerun import rerun, verdict_on
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.targets import scenario_of
 
@@ -22,23 +26,35 @@ from consensus_lab.scenarios.targets import scenario_of
 )
 @click.argument("trace", type=ScenarioName())
 @click.option("--quiet", "-q", is_flag=True, help="Print the result only.")
-def command(trace: str, quiet: bool) -> None:
+@click.option("--debug", is_flag=True, help="Stop in the debugger where your code runs last.")
+@click.option("--step", type=click.IntRange(min=0), metavar="N", help="Stop in the debugger at this step.")
+@click.option("--all", "every", is_flag=True, help="Also show what is printed in the long rest of a stall.")
+def command(trace: str, quiet: bool, debug: bool, step: int | None, every: bool) -> None:
     """Repeat TRACE step by step, and stop at the first line that is no longer possible.
 
     TRACE can also be a scenario. It is run once and then repeated.
 
     Exit code 0: the run is the same as the recorded one, and every invariant holds at the end. 1: the run differs or
     fails, or an invariant is violated. 2: invalid input.
+
+    The trace of a failure is judged by what it failed, progress too. Exit code 0: it no longer fails. 1: it still
+    fails. 3: the run is impossible now, or only its test can judge it.
     """
     try:
         record, cast, failure = recorded(trace)
-        replayed = replay(record, cast)
+        replayed = debugged(lambda: rerun(record, cast), is_users_file if debug or step is not None else None, step)
     except CannotStart as error:
         fail(f"{trace}: {error}")
+    shown = replayed.trace[: len(record.lines)]
     if not quiet:
-        print_steps(replayed.trace, captions_of(replayed))
+        print_steps(shown, captions_of(replayed), replayed.printed)
+        print_later_output(replayed.printed, len(shown), every)
     end = replayed.trace[-1].world if replayed.trace else replayed.start
     print_result(replayed.start, replayed.trace, replayed.violations())
+    if record.failed.claim:
+        verdict = verdict_on(replayed)
+        click.echo(f"\n{verdict.sentence}", err=bool(verdict.code))
+        sys.exit(verdict.code)
     if failure:
         fail(failure)
     if replayed.diverged:
@@ -61,7 +77,9 @@ def captions_of(replayed: Replayed) -> dict[int, list[str]]:
     holds = not any(replayed.violations())
 
     def caption(at: int, sentence: str) -> str:
-        stale = at >= same or (holds and ": refuted, " in sentence)
+        stale = at >= same or (
+            holds and (": refuted, " in sentence or (record.failed.claim and at == max(record.captions)))
+        )
         return tr("As recorded: {sentence}", sentence=translated(sentence)) if stale else sentence
 
     return {at: [caption(at, sentence) for sentence in sentences] for at, sentences in record.captions.items()}

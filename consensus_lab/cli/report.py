@@ -20,16 +20,36 @@ from consensus_lab.sim.coverage import LEGEND, Coverage
 INDENT = " " * 15
 
 
-def print_steps(steps: Sequence[WorldStep], captions: Mapping[int, Sequence[str]] | None = None) -> None:
-    """Print every step, with the narration before it."""
-    captions = captions or {}
+def print_steps(
+    steps: Sequence[WorldStep],
+    captions: Mapping[int, Sequence[str]] | None = None,
+    printed: Mapping[int, str] | None = None,
+) -> None:
+    """Print every step, with the narration before it, and what it printed after it."""
+    captions, printed = captions or {}, printed or {}
     for index in range(len(steps) + 1):
+        print_output(printed.get(index, ""))
         for sentence in captions.get(index, ()):
             click.secho(_wrapped(translated(sentence), "  "), italic=True)
         for step in steps[index : index + 1]:
             click.echo(f"{index + 1:>4}  {step.now / MICROSECOND:>7.3f}  {step.choice}")
             if step.outcome:
                 click.secho(_wrapped(step.outcome, INDENT), dim=True)
+
+
+def print_output(text: str, indent: str = INDENT) -> None:
+    """Print what a rule has printed."""
+    for line in text.splitlines():
+        click.secho(f"{indent}> {line}", fg="cyan")
+
+
+def print_later_output(printed: Mapping[int, str], shown: int, every: bool) -> None:
+    """Print the output of the step after those shown, which may have raised. That of a long stall is only counted."""
+    last = max(printed, default=0) if every else shown + 1
+    for step in range(shown + 1, last + 1):
+        print_output(printed.get(step, ""), f"{step:>4}".ljust(len(INDENT)))
+    if count := sum(len(text.splitlines()) for step, text in printed.items() if step > last):
+        click.echo("  " + tr("Later steps print {count} more lines. --all shows them.", count=count))
 
 
 def _wrapped(text: str, indent: str) -> str:

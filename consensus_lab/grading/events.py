@@ -59,6 +59,8 @@ class Events:
         elif "files" in event:
             self.files, self.left_out = event["files"], event.get("left_out", [])
             self.warnings = event.get("warnings", [])
+        elif "warning" in event:
+            self.warnings.append(event["warning"])
         elif "offered" in event:
             self.offered = event["offered"]
         elif "unloaded" in event:

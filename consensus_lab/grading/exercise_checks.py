@@ -81,6 +81,18 @@ class _UntilViolated(Stage):
 def _performed(cast: Cast, beats: str, seed: int) -> Stage:
     """The stage at the end of a script. Raises Refuted."""
     __tracebackhide__ = True
+    stage, printed, finding = judged_script(cast, beats, seed)
+    if finding:
+        finding.refute((cast, beats, seed))
+    printed.show()
+    taken = [type(step.choice) for step in stage.steps]
+    tally.update(scripts=1, crashes=taken.count(Crash), messages=taken.count(Drop))
+    return stage
+
+
+def judged_script(cast: Cast, beats: str, seed: int) -> tuple[Stage, Printed, Finding | None]:
+    """Play a script as far as it goes, and say how it has failed."""
+    __tracebackhide__ = True
     picker = Seeded(seed)
     stage = begin(cast, picker, _UntilViolated)
     printed = Printed(lambda: len(stage.steps) + 1)
@@ -94,16 +106,11 @@ def _performed(cast: Cast, beats: str, seed: int) -> Stage:
         index, violation = stage.violations[0]
         how = tr("In the script of this test, after step {index}:", index=index + 1)
         steps = tuple(stage.steps[: index + 1])
-        _of_violation(violation, Finding("", how, cast, picker, steps, printed=printed.text)).refute()
+        return stage, printed, _of_violation(violation, Finding("", how, cast, picker, steps, printed=printed.text))
     finding = Finding("", tr("In the script of this test:"), cast, picker, tuple(stage.steps), printed=printed.text)
     if isinstance(wrong, ScriptError):
-        _unplayable(wrong, beats, finding).refute()
-    if wrong is not None:
-        outgrown(wrong, finding).refute()
-    printed.show()
-    taken = [type(step.choice) for step in stage.steps]
-    tally.update(scripts=1, crashes=taken.count(Crash), messages=taken.count(Drop))
-    return stage
+        return stage, printed, _unplayable(wrong, beats, finding)
+    return stage, printed, outgrown(wrong, finding) if wrong else None
 
 
 def perform(stage: Stage, beats: str) -> None:
@@ -236,7 +243,7 @@ def storm(
     with suppress(NeedsSimulator):
         found = failing_seed(cast, conditions, claims, numbers, PATIENCE, steps)
         if found is not None:
-            run(found.seed).refuted_again(found, claims).refute()
+            run(found.seed).refuted_again(found, claims).refute(replace(cast, eventually=claims))
         return
     _report(map(run, numbers), claims, steps)
 
@@ -254,7 +261,7 @@ def crash_at_every_point(cast: Cast, *, seed: int = 1, eventually: Iterable[Inva
         if found is not None:
             crash = found.crash
             run = calm if crash is None else calm.followed_by(found.picks[crash.after].choice, crash.after)
-            run.refuted_again(found, claims).refute()
+            run.refuted_again(found, claims).refute(replace(cast, eventually=claims))
         return
     _report([calm], claims)
     _report(calm.crashed(), claims)
@@ -376,4 +383,4 @@ def _report(runs: Iterable[Run], eventually: Sequence[Invariant], steps: int = M
             break
         shortest = found or shortest
     if shortest is not None:
-        shortest.refute()
+        shortest.refute(replace(shortest.cast, eventually=tuple(eventually)))

@@ -9,11 +9,13 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from consensus_lab.grading.difference_from_library import Difference, first_difference, own_classes
+from consensus_lab.grading.printing import printed_lines
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import SHIPPED
+from consensus_lab.kernel.trace import TESTED, Failed
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.user_files import BadInput
@@ -24,16 +26,14 @@ from consensus_lab.sim.trace_files import command, keep, not_kept
 SHOWN, WIDTH = 12, 110
 """A message shows this number of the last steps, and this number of columns of each. The trace contains all."""
 LOOK = "Look at it: {command}"
-MOST_PRINTED = 20
-"""A message shows this number of lines that a rule printed."""
 
 
 class Refuted(AssertionError):
-    """A check failed. `finding` has its parts."""
+    """A check failed. `finding` has its parts, and `case` is what `grading.again.cases` needs to play it again."""
 
-    def __init__(self, message: str, finding: Finding | None = None) -> None:
+    def __init__(self, message: str, finding: Finding | None = None, case: Any = None) -> None:
         super().__init__(message)
-        self.finding = finding
+        self.finding, self.case = finding, case
 
 
 class NotWritten(Refuted):
@@ -66,10 +66,12 @@ class Finding:
     grader: str = ""  # the client of ZooKeeper that does not run the student's recipe, but disturbs it
     given: int | None = None  # in a game or a prediction, where the student wrote no rule: the steps that set it up
 
-    def refute(self) -> NoReturn:
+    def refute(self, case: object = None) -> NoReturn:
         """Keep the trace, and raise with the whole message."""
         __tracebackhide__ = True
-        raise self.kind("\n".join([self.headline, *(f"  {line}" for line in self._details())]), self) from None
+        raise self.kind(
+            "\n".join([self.headline, *(f"  {line}" for line in self._details())]), self, case or self.cast
+        ) from None
 
     @property
     def headline(self) -> str:
@@ -93,7 +95,7 @@ class Finding:
         if not self._has_begun():
             return
         yield from self._trail()
-        yield from self._printed()
+        yield from printed_lines(self.printed)
         has_rule = self.kind is not NotWritten and self.given is None
         difference = first_difference(self.cast, self.steps, self.raised) if has_rule else None
         yield from difference.lines() if difference else ()
@@ -116,14 +118,6 @@ class Finding:
         except RuleFailed:
             return False
 
-    def _printed(self) -> Iterator[str]:
-        lines = [(step, line) for step, text in self.printed.items() for line in text.splitlines()]
-        if lines:
-            yield tr("It printed:")
-            skipped = len(lines) - MOST_PRINTED
-            yield from ("     " + tr("... {count} lines before ...", count=skipped) for _ in range(skipped > 0))
-            yield from (f"{step:>4}  {line}" for step, line in lines[-MOST_PRINTED:])
-
     def _look(self, difference: Difference | None) -> str:
         """The command that shows where it went wrong: at the first difference, if there is one."""
         step = min(difference.step, len(self.steps)) if difference else len(self.steps)
@@ -138,7 +132,11 @@ class Finding:
         rule = self.rule or overridden(self.cast)
         is_named = rule and self.kind is not NotWritten and not self.claim.startswith(rule)
         caption = tr("{rule} fails here: {claim}", rule=rule, claim=self.claim) if is_named else self.claim
-        return keep(WorldTrace(self.steps), self.cast, self.picker, {len(self.steps): caption.splitlines()})
+        pick = self.raised.pick if self.raised else None
+        failed = (
+            Failed.by_raising(*pick) if pick else Failed(TESTED if self.refutes in ("", "expect") else self.refutes)
+        )
+        return keep(WorldTrace(self.steps), self.cast, self.picker, {len(self.steps): caption.splitlines()}, failed)
 
     def because(self, claim: str, refutes: str = "expect") -> Finding:
         """The same run with another reason."""

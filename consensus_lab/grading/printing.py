@@ -1,41 +1,22 @@
-"""Keeps what a student's rules print during a run, with the step."""
+"""What a student's rules have printed, as a part of a report."""
 
 from __future__ import annotations
 
-import io
-import sys
-from collections.abc import Callable
-from contextlib import redirect_stdout
+from collections.abc import Iterator, Mapping
 
-MOST = 10_000
-"""The number of characters that are kept of each step's output."""
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.time_limit import in_browser
+from consensus_lab.sim.printing import Printed
+
+__all__ = ["Printed", "printed_lines"]
 
 
-class Printed(io.TextIOBase):
-    """Standard output while a run is played. `step` says which step is being played."""
-
-    def __init__(self, step: Callable[[], int]) -> None:
-        self.text: dict[int, str] = {}
-        self._step = step
-        self._redirected = redirect_stdout(self)
-
-    def __enter__(self) -> Printed:
-        self._redirected.__enter__()
-        return self
-
-    def __exit__(self, *raised: object) -> None:
-        self._redirected.__exit__(None, None, None)
-
-    def writable(self) -> bool:
-        return True
-
-    def write(self, text: str) -> int:
-        step = self._step()
-        known = self.text.get(step, "")
-        if len(known) < MOST:
-            self.text[step] = known + text[:MOST]
-        return len(text)
-
-    def show(self) -> None:
-        """Print all of it again: to be called after the run."""
-        sys.stdout.write("".join(self.text.values()))
+def printed_lines(printed: Mapping[int, str], most: int = 20) -> Iterator[str]:
+    """The last lines, each with the number of its step. The others are counted."""
+    lines = [f"{step or '':>4}  {line}" for step, text in printed.items() for line in text.splitlines()]
+    if lines:
+        yield tr("It printed:")
+    if len(lines) > most:
+        how = tr("Print less to see them.") if in_browser() else tr("With --again, grade shows them all.")
+        yield f"     {tr('... {count} lines before ...', count=len(lines) - most)} {how}"
+    yield from lines[-most:]

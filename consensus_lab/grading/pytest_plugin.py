@@ -19,6 +19,7 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.grading.again.plugin import Cases
 from consensus_lab.grading.child_process import TIME_IS_UP
 from consensus_lab.grading.credit.guard import Guard
 from consensus_lab.grading.credit.orders import Orders, take_orders
@@ -142,6 +143,9 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(ledger := Ledger(signed, reached, watchdog, seconds, orders), LEDGER)
         if not log:
             config.pluginmanager.register(PlainRun(ledger))
+        else:
+            stores = config.option.lab_explain and not (orders.strict or config.option.lab_every or reached)
+            config.pluginmanager.register(Cases(ledger.write, stores=stores))
 
 
 def offer_modules(folder: str | None) -> None:

@@ -55,7 +55,9 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         how = tr("Of all schedules, the shortest that fails:")
         student = next((given for given in parameters.values() if isinstance(given, type)), recipe)
         rule = overridden_by(student) if isinstance(student, type) else student.__name__
-        Finding(translated(str(story.ending)), how, searched, Seeded(1), tuple(story.trace), rule=rule).refute()
+        broken = [each.invariant.name for step in story.trace[-1:] for each in step.world.violations()]
+        finding = Finding("", how, searched, Seeded(1), tuple(story.trace), rule=rule)
+        finding.because(translated(str(story.ending)), *broken[:1]).refute()
     except NotProved as undecided:
         raise NotJudged(str(undecided)) from None
     tally.update(searches=1)

@@ -126,6 +126,29 @@ class StepLine(NamedTuple):
     outcome: str
 
 
+class Failed(NamedTuple):
+    """What a run has failed, so that a replay can judge it. It stands in lines that begin with ``#!``, which earlier
+    releases read as captions.
+    """
+
+    claim: str = ""  # its name, RAISED or TESTED; empty if the run has not failed
+    calm: int | None = None  # in a stall: the number of steps after which no fault comes
+    then: tuple[StepLine, ...] = ()  # the steps after those worth watching: one that raises, or the rest of a stall
+
+    def text(self) -> str:
+        lines = [f"failed: {self.claim}"] * bool(self.claim) + [f"calm: {self.calm}"] * (self.calm is not None)
+        lines += [f"then: {seconds(each.now)}  {each.choice}  | {each.outcome}".rstrip("| ") for each in self.then]
+        return "".join(f"#! {line}\n" for line in lines)
+
+    @classmethod
+    def by_raising(cls, choice: object, at: int | None) -> Failed:
+        return cls(RAISED, then=(StepLine(0, at or 0, str(choice), ""),))
+
+
+RAISED, TESTED, NOT_FAILED = "a rule raised", "a check of its test", Failed()
+FAILURE = re.compile(r"#! (?:failed: (?P<claim>.+)|calm: (?P<calm>\d{1,9})|then: (?P<then>.+))")
+
+
 @dataclass(frozen=True)
 class Record:
     """A trace file as read: the header, the lines, and the captions before each line."""
@@ -133,6 +156,7 @@ class Record:
     header: Header
     lines: tuple[StepLine, ...]
     captions: dict[int, list[str]] = field(default_factory=dict)
+    failed: Failed = NOT_FAILED
 
 
 class BadText(BadInput):
@@ -165,12 +189,16 @@ def read(text: str) -> Record:
     header = read_header(header_lines or numbered[steps : steps + 1])
     lines: list[StepLine] = []
     captions: dict[int, list[str]] = {}
+    claim, calm, then = "", None, []
     for number, line in numbered[steps:]:
-        if line.startswith("#"):
+        if found := FAILURE.fullmatch(line.rstrip()):
+            claim, calm = found["claim"] or claim, int(found["calm"]) if found["calm"] else calm
+            then += [_read_step(number, found["then"])] if found["then"] else []
+        elif line.startswith("#"):
             captions.setdefault(len(lines), []).append(line[1:].strip())
         elif line.strip():
             lines.append(_read_step(number, line))
-    return Record(header, tuple(lines), captions)
+    return Record(header, tuple(lines), captions, Failed(claim, calm, tuple(then)))
 
 
 def _is_step(line: str) -> bool:

@@ -5,8 +5,9 @@ a correction, so this module does not judge it.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Cast, Violation
@@ -21,11 +22,13 @@ from consensus_lab.scenarios.user_files import BadCast, BadInput, decoded, read_
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of
+from consensus_lab.sim.printing import Printed
 
 EARLIER = {
     "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": "consensus_lab.old_versions.recipes:OneRoundBarrier"
 }
 """Our classes that take other steps than in a released version, and where that version's class is kept."""
+NOTE = re.compile(r"[:;] note\b.*?(?=; (?:send|hold|force|append|timer|cancel|decide) |$)")
 
 
 @dataclass(frozen=True)
@@ -37,10 +40,17 @@ class Replayed:
     trace: WorldTrace
     diverged: str | None  # why it could not be repeated to its end
     changed: StepLine | None  # the first line that now has another result
+    raised: RuleFailed | None = None
+    printed: dict[int, str] = field(default_factory=dict)  # by the number of the step; 0 is the start
 
     def violations(self) -> Iterator[Violation]:
-        """The violated invariants at the start and after each step."""
-        for world in (self.start, *(step.world for step in self.trace)):
+        """The violated invariants at the start and after each step; in the long rest of a stall, only at its end."""
+        shown = (
+            sum(line.number < then[0].number for line in self.record.lines)
+            if (then := self.record.failed.then)
+            else len(self.trace)
+        )
+        for world in (self.start, *(step.world for step in (*self.trace[:shown], *self.trace[shown:][-1:]))):
             yield from world.violations()
 
     @property
@@ -88,16 +98,17 @@ def _line_of(path: Path, key: str) -> int:
 
 def replay(record: Record, cast: Cast) -> Replayed:
     """Repeat the record as far as possible. Raises CannotStart if a rule fails at the start."""
-    start = switched_on(cast)
     steps: list[WorldStep] = []
-    diverged = None
-    try:
-        steps.extend(steps_of(start, Replay(record.lines, words_of(cast)), steps=len(record.lines)))
-    except Diverged as error:
-        diverged = str(error)
-    except RuleFailed as error:
-        diverged = f"line {record.lines[len(steps)].number}: {error}"
-    return Replayed(record, start, WorldTrace(steps), diverged, _first_changed(record, steps))
+    start, diverged, raised = None, None, None
+    with Printed(lambda: len(steps) + (start is not None)) as printed:
+        start = switched_on(cast)
+        try:
+            steps.extend(steps_of(start, Replay(record.lines, words_of(cast)), steps=len(record.lines)))
+        except Diverged as error:
+            diverged = str(error)
+        except RuleFailed as error:
+            diverged, raised = f"line {record.lines[len(steps)].number}: {error}", error
+    return Replayed(record, start, WorldTrace(steps), diverged, _first_changed(record, steps), raised, printed.text)
 
 
 def _first_changed(record: Record, steps: list[WorldStep]) -> StepLine | None:
@@ -141,9 +152,14 @@ def change_in(line: StepLine, step: WorldStep) -> str | None:
     where = f"from line {line.number} on it differs from the record: there it was"
     if differs(line, step):
         return f"{where} '{line.choice}', and now it is '{step.choice}'"
-    if line.outcome and line.outcome != step.outcome:
+    if line.outcome and _without_notes(line.outcome) != _without_notes(step.outcome):
         return f"{where} '{line.outcome}', and now it is '{step.outcome}'"
     return None
+
+
+def _without_notes(outcome: str) -> str:
+    """A note changes nothing in a run. If it was the first effect, the colon after the rule has gone with it."""
+    return NOTE.sub("", outcome).replace(": ", "; ")
 
 
 def differs(line: StepLine, step: WorldStep) -> bool:

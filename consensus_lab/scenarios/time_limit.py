@@ -61,6 +61,10 @@ web_worker: WebWorker | None = None
 """The worker that this Python runs in, if it runs in a browser."""
 
 
+in_debugger = False
+"""While this is set, nothing is limited."""
+
+
 def enter_browser(worker: WebWorker) -> None:
     """Use this worker's clock and timers from now on."""
     global web_worker
@@ -130,7 +134,7 @@ class _Watch:
 
     def look(self, frame: FrameType | None) -> None:
         """Stop the running rule if it has run for too long."""
-        if _is_collecting(frame):
+        if in_debugger or _is_collecting(frame):
             return
         read, before = processor_time(), self.now
         now = self.now = before + min(read - self.read, 2 * self.pause)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted, unquoted
-from consensus_lab.kernel.trace import Header, header_for
+from consensus_lab.kernel.trace import NOT_FAILED, Failed, Header, header_for
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.sim import WorldTrace
 
@@ -30,11 +30,13 @@ class Filing:
 filing: ContextVar[Filing] = ContextVar("filing", default=Filing())  # noqa: B039 - a frozen value
 
 
-def keep(trace: WorldTrace, cast: Cast, picker: object, captions: Mapping[int, list[str]]) -> Path:
+def keep(
+    trace: WorldTrace, cast: Cast, picker: object, captions: Mapping[int, list[str]], failed: Failed = NOT_FAILED
+) -> Path:
     """Write a trace to the file that `filing` names, and return its path. Raises OSError if that fails."""
     path = filing.get().path
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_whole(path, trace.text(portable(header_for(cast, "", picker), path.parent), dict(captions)))
+    write_whole(path, trace.text(portable(header_for(cast, "", picker), path.parent), dict(captions)) + failed.text())
     return path
 
 

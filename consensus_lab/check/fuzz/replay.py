@@ -40,6 +40,7 @@ class Player:
         self.start = World.of(cast)
         self.clocks = clocks or {}
         self.events = 0
+        self.raised: RuleFailed | None = None  # by the last rule that did
         self.punctual: Container[type] = ()  # the kinds of timers that must not fire late
 
     def world_after(self, moves: Sequence[Move]) -> World:
@@ -61,6 +62,7 @@ class Player:
         try:
             step = world.step(*pick)
         except RuleFailed as failure:
+            self.raised = failure
             moves.append(Move(pick, origin, world, None, failure))
             return False
         moves.append(Move(pick, origin, step.world, step))

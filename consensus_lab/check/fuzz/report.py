@@ -24,6 +24,7 @@ from consensus_lab.check.fuzz.wording import WIDTH
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement, Story, in_causal_order
 from consensus_lab.kernel import Cast, Invariant, Violation
+from consensus_lab.kernel.trace import TESTED, Failed, StepLine
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Fire, Pick, Reset, WorldStep, WorldTrace
@@ -34,6 +35,8 @@ EVENTS_FOR_MORE_SEEDS = 30_000
 """The events that may be played to find seeds that fail sooner."""
 SHORT_ENOUGH, MOST_FAILURES = 200, 5
 """No more seeds are played once one has failed within so many choices, or so many have failed."""
+MOST_WAITED = 1_000
+"""The steps of a stall that a replay repeats after those of its trace."""
 MOST_REORDERED = 100
 """A longer run is not put into causal order, because it is too long to read."""
 
@@ -148,7 +151,7 @@ def investigate(
     if cast.withstands is not None and "pause" not in cast.withstands:
         player.punctual = _timers_that_change(player, run)
     if isinstance(error, RuleRaised):
-        steps, ending = _until_raised(player, run, error.failure.rule, events)
+        steps, ending, failed = _until_raised(player, run, error.failure.rule, events)
         heading = in_clauses(ending)
     else:
         if error.repaired is None:
@@ -159,9 +162,15 @@ def investigate(
             stall = waiter.shortened(events) if events else waiter.as_it_was()
             steps, violation = steps_to_keep(stall), stall.violation
         ending, heading = str(violation), _heading(violation)
+        failed = _stalled(stall, len(steps)) if stall else Failed(violation.invariant.name)
     way = "A shortened run" if events else "The run"
-    story = Story(cast, WorldTrace(steps), ending, way=way, found_by=f"fuzz seed {failure.seed}")
+    story = Story(cast, WorldTrace(steps), ending, way=way, found_by=f"fuzz seed {failure.seed}", failed=failed)
     return Finding(failure.seed, failure.profile.kinds, ending, len(failure.trail), story, heading, stall)
+
+
+def _stalled(stall: Stall, kept: int) -> Failed:
+    rest = (StepLine(0, step.now, str(step.choice), step.outcome) for step in stall.steps[kept : kept + MOST_WAITED])
+    return Failed(stall.violation.invariant.name, stall.since, tuple(rest))
 
 
 def _heading(violation: Violation) -> str:
@@ -174,7 +183,13 @@ def _heading(violation: Violation) -> str:
 def finding_of_run(cast: Cast, trail: Sequence[Pick], sentence: str) -> Finding:
     """A run that has failed in some other way than by a claim, as it was. The sentence says how."""
     steps = steps_of(Player(cast).exactly(trail))
-    return Finding(0, (), sentence, len(trail), Story(cast, WorldTrace(steps), sentence, way="The run", found_by="run"))
+    return Finding(
+        0,
+        (),
+        sentence,
+        len(trail),
+        Story(cast, WorldTrace(steps), sentence, way="The run", found_by="run", failed=Failed(TESTED)),
+    )
 
 
 def _timers_that_change(player: Player, run: Moves) -> set[type]:
@@ -192,9 +207,13 @@ def _shortened(player: Player, run: Moves, fails: Fails, events: int) -> Moves:
     return Shortener(player, run, fails, events).shorten()
 
 
-def _until_raised(player: Player, run: Moves, rule: str, events: int) -> tuple[list[WorldStep], str]:
+def _until_raised(player: Player, run: Moves, rule: str, events: int) -> tuple[list[WorldStep], str, Failed]:
     run = _shortened(player, run, raising(rule), events)
-    return steps_of(run), f"{run[-1].raised} (on '{run[-1].pick.choice}', the next step)"
+    return (
+        steps_of(run),
+        f"{run[-1].raised} (on '{run[-1].pick.choice}', the next step)",
+        Failed.by_raising(*run[-1].pick),
+    )
 
 
 def _until_refuted(player: Player, run: Moves, claim: Invariant, events: int) -> list[WorldStep]:

@@ -98,7 +98,7 @@ class Waiter:
         found = self._with_fewer_down(run)
         longer = shortener.earlier
         while found is None and longer:  # it was slow, not stuck
-            found, longer = self._continued(longer[len(longer) // 2], MOST_EVENTS), longer[: len(longer) // 2]
+            found, longer = self.continued(longer[len(longer) // 2], MOST_EVENTS), longer[: len(longer) // 2]
         return found or self.as_it_was()
 
     def _with_fewer_down(self, run: Moves) -> Stall | None:
@@ -108,16 +108,16 @@ class Waiter:
             before, self.down = self.down, self.down - {me}
             if not self._is_stuck(run):
                 self.down = before
-        found = self._continued(run, MOST_EVENTS)
+        found = self.continued(run, MOST_EVENTS)
         if found is None and self.down != down:
             self.down = down
-            return self._continued(run, MOST_EVENTS)
+            return self.continued(run, MOST_EVENTS)
         return found
 
     def _is_stuck(self, run: Moves) -> bool:
-        return self._continued(run, GLANCE) is not None
+        return self.continued(run, GLANCE) is not None
 
-    def _continued(self, run: Moves, events: int) -> Stall | None:
+    def continued(self, run: Moves, events: int) -> Stall | None:
         """The run, repaired and played on. None if the waiting ends, or a rule raises."""
         moves = list(run)
         if (moves and moves[-1].raised) or not all(self.player.add(moves, pick) for pick in self._repairs(moves)):

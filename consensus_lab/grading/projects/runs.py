@@ -27,7 +27,7 @@ from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
 from consensus_lab.grading.findings import LOOK, NeverEnds, NotWritten, Refuted, rule_that_raised
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.promises.slips import what_raised
 from consensus_lab.kernel import Cast, Invariant
@@ -153,7 +153,7 @@ def refute(campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, s
         finding = investigate(cast, failure, shrinks=shrinks, others=others)
         if isinstance(error, RuleRaised):
             finding = replace(finding, heading=what_raised(error.failure, finding.heading or finding.claim))
-        raise Refuted(_message_of(finding)) from None
+        raise Refuted(_message_of(finding), case=cast) from None
 
 
 def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refuted] = Refuted) -> NoReturn:
@@ -217,5 +217,4 @@ def _printed(finding: Finding) -> list[str]:
         world = World.of(finding.story.cast)
         for number, step in enumerate(finding.story.trace, 1):  # noqa: B007 - the lambda reads it
             world = world.step(step.choice, step.world.now).world
-    lines = [f"{step:>4}  {line}" for step, text in printed.text.items() for line in text.splitlines()]
-    return [tr("It printed:"), *lines[-MOST_PRINTED:]] if lines else []
+    return list(printed_lines(printed.text, MOST_PRINTED))

@@ -129,13 +129,14 @@ def _no_draw(pool: SearchStrategy[Any]) -> NoReturn:
 def _tried(promise: Callable[..., object], trial: Trial, values: dict[str, Any]) -> BaseException | None:
     """Play one case, and count it. Returns the error with which it failed."""
     scripts, failed = tally["scripts"], None
-    with Printed(lambda: 0) as printed:
+    trial.played = promise, values
+    with Printed(lambda: trial.clock() if trial.clock else 0) as printed:
         try:
             promise(trial, **values)
         except HypothesisException:
             raise
         except (Exception, Broken, SystemExit) as error:
-            trial.printed, failed = printed.text.get(0, ""), error
+            trial.printed, failed = printed.text, error
     tally["cases"], tally["scripts"] = tally["cases"] + 1, scripts  # a case that is a script counts once
     return failed
 

@@ -16,14 +16,13 @@ from hypothesis.strategies import SearchStrategy, sampled_from
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.grading.findings import (
     LOOK,
-    MOST_PRINTED,
     Finding,
     NeverEnds,
     NotWritten,
     Refuted,
     rule_that_raised,
 )
-from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
@@ -62,7 +61,8 @@ class Trial:
     ) -> None:
         self.kind: Any = kind
         self.rule = rule
-        self.printed = ""
+        self.printed: dict[int, str] = {}
+        self.played: tuple[Callable[..., object], dict[str, Any]] | None = None  # the promise and its values
         self.picked: list[Picked] = []
         self.drawn: list[Any] = []  # from pools
         self.clock: Callable[[], int] | None = None  # how many steps the run of this case has so far
@@ -137,8 +137,10 @@ class Trial:
         endless = isinstance(cause, TimeLimit | MemoryError)
         what = str(cause) if isinstance(cause, Broken) else self._raised(cause)
         headline = tr("{rule} fails {when}: {claim}", rule=self.rule, when=self._when(), claim=what)
-        lines = [*self._listed(), *self._printed(), *(() if endless else self._look(headline))]
-        failure = (NeverEnds if endless else Refuted)("\n".join([headline, *(f"  {line}" for line in lines)]))
+        lines = [*self._listed(), *printed_lines(self.printed), *(() if endless else self._look(headline))]
+        failure = (NeverEnds if endless else Refuted)(
+            "\n".join([headline, *(f"  {line}" for line in lines)]), case=self
+        )
         failure.__context__ = error  # for `grading.same_marks.control`
         return failure
 
@@ -163,11 +165,6 @@ class Trial:
             numbers = [number for number, _ in same]
             told = list(_counted([step] * len(numbers)))
             yield from (f"{at or '-':>4}  {text}" for at, text in zip(numbers[-len(told) :], told, strict=True))
-
-    def _printed(self) -> Iterator[str]:
-        if self.printed:
-            yield tr("It printed:")
-            yield from (f"      {line}" for line in self.printed.splitlines()[-MOST_PRINTED:])
 
     def _raised(self, error: BaseException) -> str:
         """An error that the promise did not expect, with the student's line if there is one."""

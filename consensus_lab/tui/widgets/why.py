@@ -5,7 +5,9 @@ from __future__ import annotations
 from rich.text import Text
 
 from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.sim.printing import printed_in
 from consensus_lab.sim.step_sentences import sentence
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.layout import SHORT
@@ -115,7 +117,10 @@ def _last_step(session: Session, colours: Colours) -> list[Text]:
         ]
     event, colon, effects = sentence(step, message_text).partition(tr(": it "))
     rule = f"  {tr('(rule {rule})', rule=step.rule)}" if step.rule and step.rule != "no rule" else ""
+    is_own = ".py" in str(header_for(session.start.cast))  # our own rules print nothing
+    printed = printed_in(session.world_at(session.cursor - 1), step) if is_own else []
     colour = colours["fault" if step.refusal else "strong"]
     return [
-        styled((f"{session.cursor}  {event}", colour), (f"{colon}{effects}", colours["text"]), (rule, colours["dim"]))
+        styled((f"{session.cursor}  {event}", colour), (f"{colon}{effects}", colours["text"]), (rule, colours["dim"])),
+        *(Text(f"> {line}", colours["text"]) for line in printed),
     ]

@@ -101,7 +101,7 @@ def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | Non
     if isinstance(error, NotImplementedError):
         raise not_written(error, _case(game.run.clauses)) from None
     when = tr("when {steps}", steps=_case(game.run.clauses))
-    headline = tr("{rule} fails {when}: {claim}", rule=rule, when=when, claim=_what(error, game.kind))
+    headline = tr("{rule} fails {when}: {claim}", rule=rule, when=when, claim=what_happened(error, game.kind))
     headline += _remembered(game.kind)
     played = cast(len(game.run.clients) + 1, recipe=game.kind, caller=game.promise.caller)
     replay = Replay(played)
@@ -111,7 +111,7 @@ def refute(game: Game, rule: str, retell: Callable[[Game, Replay], Retold] | Non
     kind = NeverEnds if is_final(error) else Refuted
     steps = tuple(replay.steps)
     finding = _CaseFinding(headline, how, played, Seeded(1), steps, kind, printed=printed.text, grader=game.run.other)
-    (finding.retold(retell(game, replay)) if retell and replay.steps else finding).refute()
+    (finding.retold(retell(game, replay)) if retell and replay.steps else finding).refute(game)
 
 
 def _case(all_clauses: list[str]) -> str:
@@ -129,7 +129,7 @@ def _case(all_clauses: list[str]) -> str:
     return tr("{first} and {last}", first=before, last=last)
 
 
-def _what(error: BaseException, kind: type) -> str:
+def what_happened(error: BaseException, kind: type) -> str:
     """What happened, and why that is bad."""
     if isinstance(error, Broken):
         return str(error)

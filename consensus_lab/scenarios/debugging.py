@@ -1,0 +1,111 @@
+"""Lets a debugger stop in a user's rules: pdb, or the debugger of an editor, if it has started this process."""
+
+from __future__ import annotations
+
+import sys
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, redirect_stdout
+from types import FrameType
+from typing import Any, TextIO, TypeVar
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios import time_limit
+from consensus_lab.sim import World
+from consensus_lab.sim.printing import Printed, node_of
+
+T = TypeVar("T")
+
+
+@contextmanager
+def breakpoints(reached: Callable[[FrameType], object] = id) -> Iterator[None]:
+    """Let `breakpoint()` call this function with its frame. By default it does nothing."""
+    before, sys.breakpointhook = sys.breakpointhook, lambda *_, **__: reached(sys._getframe(1))
+    try:
+        yield
+    finally:
+        sys.breakpointhook = before
+
+
+@contextmanager
+def unnoticed() -> Iterator[None]:
+    """For rules that run once more than the user expects: they neither print nor stop."""
+    echo, Printed.echo = Printed.echo, None
+    try:
+        with breakpoints(), Printed(lambda: 0):
+            yield
+    finally:
+        Printed.echo = echo
+
+
+def debugged(play: Callable[[], T], is_own: Callable[[str], bool] | None = None, step: int | None = None) -> T:
+    """Play a run in which `breakpoint()` works. With `is_own`, which knows the user's files, also stop where their code
+    is last called: in the whole run, or up to this `step`.
+
+    That a call is the last shows only afterwards. So the run is first played unnoticed, and its calls are counted.
+    """
+    terminal = sys.stdout
+    time_limit.in_debugger = "pydevd" in sys.modules
+    try:
+        with breakpoints(lambda frame: _stop(frame, terminal)):
+            if is_own is None:
+                return play()
+            calls: list[tuple[bool, int]] = []
+            with unnoticed():
+                _watched(play, is_own, lambda frame: calls.append((bool(node_of(frame)), _step_of(frame)[0])))
+            fitting = [(in_rule, at) for at, (in_rule, number) in enumerate(calls) if step is None or number <= step]
+            if not fitting:
+                print(tr("Your code is not called up to there, so the debugger has no place to stop."))
+                return play()
+            left = iter(range(max(fitting)[1]))  # a call by an invariant counts only if there is none in a rule
+            return _watched(play, is_own, lambda frame: next(left, None) is None and _stop(frame, terminal, True))
+    finally:
+        time_limit.in_debugger, Printed.echo = False, None
+
+
+def _watched(play: Callable[[], T], is_own: Callable[[str], bool], called: Callable[[FrameType], object]) -> T:
+    """Play, and report each outermost call of the user's code. A coroutine that goes on counts as called."""
+
+    def profile(frame: FrameType, event: str, _: object) -> None:
+        if event == "call" and is_own(frame.f_code.co_filename):
+            callers = (each.f_code for each, _ in traceback.walk_stack(frame.f_back))
+            if not any(is_own(code.co_filename) and code.co_name != "<module>" for code in callers):
+                called(frame)
+
+    sys.setprofile(profile)
+    try:
+        return play()
+    finally:
+        sys.setprofile(None)
+
+
+def _step_of(frame: FrameType) -> tuple[int, str]:
+    """The number and the choice of the step in which this frame runs; 0 outside of a `World`."""
+    steps = (each.f_locals for each, _ in traceback.walk_stack(frame) if each.f_code is World.step.__code__)
+    return next(((names["self"].steps + 1, str(names["choice"])) for names in steps), (0, ""))
+
+
+def _stop(frame: FrameType, terminal: TextIO, is_last: bool = False) -> None:
+    time_limit.in_debugger, Printed.echo = True, terminal
+    if is_last:
+        sys.setprofile(None)
+    number, choice = _step_of(frame)
+    if number:
+        print(tr("Step {number}: {choice}", number=number, choice=choice), file=terminal)
+    if editor := sys.modules.get("pydevd"):  # the engine of debugpy, whose own `breakpoint` takes no frame
+        editor.settrace(suspend=True, trace_only_current_thread=True, stop_at_frame=frame)
+        return
+    import pdb
+
+    class Debugger(pdb.Pdb):
+        def interaction(self, *where: Any) -> None:
+            with redirect_stdout(terminal):
+                super().interaction(*where)
+
+        def set_quit(self) -> None:
+            raise KeyboardInterrupt  # BdbQuit would be reported as a mistake of the rule
+
+    with redirect_stdout(terminal):
+        print(tr("p NAME shows a value, n runs a line, ll lists the rule, c continues, q quits."))
+        debugger = Debugger(nosigint=True)
+    debugger.set_trace(frame)

@@ -1,0 +1,95 @@
+"""Judges whether a run that once failed still fails with the code as it is now."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from consensus_lab.exit_codes import ExitCode
+from consensus_lab.kernel import Cast, Invariant, Violation
+from consensus_lab.kernel.service import ANSWERED, stall
+from consensus_lab.kernel.trace import RAISED, Record
+from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.scenarios.replay import Replayed, replay
+from consensus_lab.sim import Pick, Submit
+
+
+class Verdict(NamedTuple):
+    code: ExitCode
+    sentence: str
+
+
+def still_fails(reason: str) -> Verdict:
+    return Verdict(ExitCode.FAILED, "✗ " + tr("This run still fails: {reason}", reason=reason))
+
+
+def no_longer_fails() -> Verdict:
+    return Verdict(ExitCode.SUCCESS, "✓ " + tr("This run no longer fails."))
+
+
+def rerun(record: Record, cast: Cast) -> Replayed:
+    """Repeat a trace, and then the steps after its end that belong to its failure."""
+    return replay(replace(record, lines=record.lines + record.failed.then), cast)
+
+
+def verdict_on(run: Replayed) -> Verdict:
+    """The verdict on a `rerun`. A run that cannot be followed through its faults gets none: the bug may have moved."""
+    failed, cast = run.record.failed, run.start.cast
+    if violation := next(run.violations(), None):
+        return still_fails(violation.in_words)
+    if run.raised:
+        return still_fails(in_clauses(str(run.raised)))
+    progress = next((claim for claim in (*cast.eventually, ANSWERED) if claim.name == failed.claim), None)
+    if run.diverged and (failed.calm is None or len(run.trace) < failed.calm):
+        gone = "This run no longer happens: step {step} is impossible now. Nothing fails before it, but other runs may."
+        verdict = Verdict(ExitCode.INCONCLUSIVE, tr(gone, step=len(run.trace) + 1))
+    elif progress:
+        verdict = _progress(run, progress)
+    elif failed.claim in (RAISED, *(claim.name for claim in cast.invariants)):
+        verdict = no_longer_fails()
+    else:
+        unknown = tr("This run failed a check that a trace does not hold. Repeat the command that found it.")
+        verdict = Verdict(ExitCode.INCONCLUSIVE, unknown)
+    return verdict._replace(sentence="\n".join([*_difference(run), verdict.sentence]))
+
+
+def _difference(run: Replayed) -> list[str]:
+    if run.changed is None:
+        return []
+    at = run.record.lines.index(run.changed)
+    return [
+        tr("It goes differently from step {step} on.", step=at + 1),
+        "  " + tr("before: {step}", step=f"{run.changed.choice}  | {run.changed.outcome}"),
+        "  " + tr("now:    {step}", step=f"{run.trace[at].choice}  | {run.trace[at].outcome}"),
+    ]
+
+
+def _progress(run: Replayed, claim: Invariant) -> Verdict:
+    """The recorded steps never deliver what new code sends. So a run that has changed is continued fairly."""
+    from consensus_lab.check.fuzz.replay import Player
+    from consensus_lab.check.fuzz.stalls import MOST_EVENTS, Waiter
+    from consensus_lab.scenarios.debugging import unnoticed
+
+    claim = ANSWERED if claim.name == ANSWERED.name else claim
+    lacking = _lacking(run, claim)
+    if lacking and (run.changed or run.diverged):
+        with unnoticed():
+            player = Player(run.start.cast)
+            moves = player.exactly([Pick(step.choice, step.now) for step in run.trace])
+            calm = run.record.failed.calm
+            waiter = Waiter(player, moves, len(moves) if calm is None else calm, lacking)
+            waiter.loses = False
+            stalled = waiter.continued(moves, MOST_EVENTS)
+        if player.raised:
+            return still_fails(in_clauses(str(player.raised)))
+        lacking = stalled.violation if stalled else None
+    return still_fails(lacking.in_words) if lacking else no_longer_fails()
+
+
+def _lacking(run: Replayed, claim: Invariant) -> Violation | None:
+    end, service = run.trace[-1].world if run.trace else run.start, run.start.cast.service
+    if claim is not ANSWERED or service is None:
+        return claim.refute(end)
+    asked = [(step.choice.to, step.choice.request) for step in run.trace if isinstance(step.choice, Submit)]
+    waiting = service.waiting(end, asked)
+    return stall(waiting, service) if waiting else None
