@@ -121,7 +121,8 @@ def _instead_of_raising(world: World, raised: RuleFailed) -> Difference | None:
     changed = _differing_facts(world.processes, there.world.processes, raised.node)
     has_effects = there.outcome != there.rule  # without any, the outcome is only the name of the rule
     theirs = changed[1] if changed and not has_effects else there.outcome or NOTHING
-    return Difference(there.world.steps, there.world.steps, str(there.choice), raised.rule, yours, theirs)
+    rule = raised.rule if raised.rule in vars(type(raised.process)) else ""  # else the student has never seen it
+    return Difference(there.world.steps, there.world.steps, str(there.choice), rule, yours, theirs)
 
 
 def with_library_classes(cast: Cast) -> Cast | None:

@@ -207,7 +207,9 @@ class Match:
     def finding(self, where: str) -> Finding:
         how = tr("In the schedule for '{name}', {where}:", name=self.game.name, where=where)
         steps, given = tuple(self.stage.steps), self.game.given
-        how = how if steps[given:] else tr("The game is '{name}', and you have taken no step yet.", name=self.game.name)
+        if not steps[given:]:
+            first = "; ".join(map(str, self.stage.world.moves()))
+            how = tr("In the game '{name}', you could begin with: {steps}", name=self.game.name, steps=first)
         return Finding("", how, self.stage.cast, self.stage.picker, steps, rule=self.rule, given=given)
 
     def fail(self, where: str, claim: str) -> NoReturn:

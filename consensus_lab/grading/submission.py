@@ -81,7 +81,7 @@ class Submission:
     def _how_to_reset(self, name: str) -> str:
         """The command has a line of its own, so that a narrow terminal does not break it."""
         if in_browser():
-            return "\n  " + tr('"Reset" in the menu puts it back')
+            return " " + tr('"Reset" in the menu puts it back')
         if not self.orders.rules.get(name):
             return ""  # a project can only be reset as a whole
         command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {list(self.orders.rules).index(name) + 1}"

@@ -371,7 +371,8 @@ def test_reports_for_other_programs_are_strict_by_default(here: Path):
     lines = file.read_text("utf-8").splitlines(keepends=True)
     rule = next(number for number, line in enumerate(lines) if line.startswith("    def "))
     end = next(number for number in range(rule + 1, len(lines)) if lines[number].strip() and lines[number][:4].strip())
-    file.write_text("".join(lines[:rule] + lines[end:]), "utf-8")
+    lines[rule:end] = ["    def count_vote(self, yes, ctx):\n        super().count_vote(yes, ctx)\n"]
+    file.write_text("".join(lines), "utf-8")
     outputs = {}
     for how in ((), ("--strict",), ("--lenient",)):
         shown = invoke("grade", str(file), *how, "--json", "own.json", "--report", "gradescope", "scores.json")

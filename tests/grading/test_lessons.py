@@ -105,7 +105,7 @@ def follow(result: Result) -> None:
 
 @pytest.mark.sample("01", "07")
 @LESSONS
-def test_a_deleted_rule_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
+def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
     answer(book)
     report = grade(book)

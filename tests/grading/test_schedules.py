@@ -171,3 +171,7 @@ def test_a_timer_that_only_asks_a_crashed_node_is_neither_needed_nor_counted(tim
 
 def test_a_lost_game_is_not_compared_with_the_library() -> None:
     assert "library" not in refused("\n".join(SPLIT.shortest[:-1])).partition("Look at it")[0]
+
+
+def test_an_empty_schedule_is_told_how_it_could_begin() -> None:
+    assert re.search(r"you could begin with: .*submit coordinator Begin", refused(""))

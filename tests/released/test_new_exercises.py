@@ -69,7 +69,7 @@ def test_an_exercise_that_was_deleted_from_the_folder_fails(book: Workbook):
     book.remember(passed=[])
     code, said = invoke("grade", "05", "5")
     assert code == 1
-    assert "has no class JoiningPeer: was it renamed or deleted?" in said
+    assert "has no class JoiningPeer. Was it renamed or deleted?" in said
 
 
 def test_learn_offers_it_and_changes_nothing(book: Workbook):

@@ -54,7 +54,9 @@ def _pairs(trial: Trial, sids: list[int]) -> Iterator[tuple[Vote, Vote]]:
 
 
 def _corners() -> Iterator[tuple[Vote, Vote]]:
-    """The second vote is better by one in one part, and far worse in the parts that count less."""
+    """The second vote is better by one in one part, and worse in the parts that count less."""
+    yield Vote(1, Zxid(1, 1), 2), Vote(2, Zxid(1, 1), 1)
+    yield Vote(2, Zxid(1, 2), 2), Vote(2, Zxid(2, 1), 1)
     for huge in pools.HUGE:
         epoch = min(huge, pools.INT_MAX - 1)
         yield Vote(2, Zxid(1, huge), 10), Vote(2, Zxid(2, 1), 1)
