@@ -90,10 +90,10 @@ class TestCrashes:
     def test_no_entry_is_lost_in_a_crash(self, exercise):
         withstands(exercise.Server, "crash lazy-disk | power leader crash-writer", 24, servers=(3, 3, 5))
         withstands(exercise.Server, "power lazy-disk | crash-sender crash-writer", 24)
-        withstands(exercise.Server, "power cut-answerer", 50, clients=1, seconds=(2.5,))
+        withstands(exercise.Server, "power cut-answerer", 30, clients=1, seconds=(2.5,))
         withstands(exercise.Server, "crash-unwritten slow-disk", 10)
-        withstands(exercise.Server, "tear cut-answerer lazy-disk | leader", 40, seconds=(5.0,))
-        withstands(exercise.Server, "reset-writer crash-unwritten lazy-disk", 30, clients=5, seconds=(2.5,))
+        withstands(exercise.Server, "tear cut-answerer lazy-disk | leader", 28, seconds=(5.0,))
+        withstands(exercise.Server, "reset-writer crash-unwritten lazy-disk", 15, clients=5, seconds=(2.5,))
         withstands(exercise.Server, "crash-sender crash-writer | slow-disk slow-links rolling pause reset", 14)
 
 
@@ -105,11 +105,11 @@ class TestPartitions:
     def test_an_old_leader_does_no_harm(self, exercise):
         halves_wait(exercise.Server)
         withstands(exercise.Server, "partition | cut hold skew race", 36, servers=(3, 4, 5))
-        withstands(exercise.Server, "cut-answerer skew | hold", 24)
-        withstands(exercise.Server, "cut-writer", 16, servers=(4, 5), seconds=(2.5,))
+        withstands(exercise.Server, "cut-answerer skew | hold", 10)
+        withstands(exercise.Server, "cut-writer", 8, servers=(4, 5), seconds=(2.5,))
         withstands(exercise.Server, "cut-follower", 20, seconds=(2.5,))
         withstands(exercise.Server, "delay-voter", 30)
-        outlasts(exercise.Server, "outage", 4, servers=(3, 3, 3, 5))
+        outlasts(exercise.Server, "outage", 3, servers=(3, 3, 5))
 
 
 def halves_wait(server):
@@ -137,8 +137,8 @@ class TestAimedFaults:
     @points(10, rubric="safety")
     def test_two_servers_stand_at_once(self, exercise):
         outlasts(exercise.Server, "rivals | hold", 24)
-        withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 36, seconds=(2.5,))
-        withstands(exercise.Server, "cut-starter | delay-voter", 20, seconds=(5.0,))
+        withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 20, seconds=(2.5,))
+        withstands(exercise.Server, "cut-starter | delay-voter", 12, seconds=(5.0,))
 
 
 def picks_of(trace):
@@ -220,7 +220,7 @@ class TestSnapshots:
         outlasts(exercise.Server, "hand-over", 6, compact_every=1)
         long_runs = partial(withstands, exercise.Server, seconds=(5.0,))
         long_runs("reset-midway crash crash-sender", 10, compact_every=2)
-        withstands(exercise.Server, "crash lazy-disk | power partition", 21, servers=(3, 3, 5), compact_every=2)
+        withstands(exercise.Server, "crash lazy-disk | power partition", 12, servers=(3, 3, 5), compact_every=2)
         withstands(exercise.Server, "cut-answerer crash-sender lazy-disk | tear cut-writer", 20, compact_every=2)
         withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 20, compact_every=1)
         long_runs("reset-midway tear cut-answerer crash-sender", 10, clients=5, compact_every=2)

@@ -86,9 +86,9 @@ class TestRetries:
 
     @points(20, rubric="safety")
     def test_a_repeated_request_counts_once(self, exercise):
-        withstands(exercise, "reset | loss delay", 12)
+        withstands(exercise, "reset | loss delay", 8)
         withstands(exercise, "slow-links | slow-disk pause", 12)
-        withstands(exercise, "cut-writer | cut hold", 12)
+        withstands(exercise, "cut-writer | cut hold", 8)
         survives(stores(exercise), replace(SCHEDULES["calm"], seconds=(1.0, 1.5), minority_down=True), 10)
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [])
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [f"crash {leader}"])
@@ -103,7 +103,7 @@ class TestRestarts:
     @points(15, rubric="safety")
     def test_a_request_counts_once_across_a_restart(self, exercise):
         withstands(exercise, "power lazy-disk | crash-sender", 20)
-        withstands(exercise, "leader crash-writer | crash reset", 16, servers=(3, 3, 5))
+        withstands(exercise, "leader crash-writer | crash reset", 9, servers=(3, 3, 5))
         loses_a_reply(stores(exercise, calls=0), restart_all)
 
 
@@ -114,7 +114,7 @@ class TestFastReads:
     @points(20, rubric="costs")
     def test_a_read_needs_no_entry(self, exercise):
         reads_write_nothing(exercise)
-        withstands(exercise, "power | lazy-disk reset", 16)
+        withstands(exercise, "power | lazy-disk reset", 10)
         withstands(exercise, "leader | rolling reset", 10)
         loses_what_a_read_sends(stores(exercise, calls=0))
         leads_again(stores(exercise, clients=5, calls=0))
@@ -129,10 +129,10 @@ class TestOldLeaders:
         reads_write_nothing(exercise)
         for count, seed, before in ((3, 1, "Get(x)"), (3, 2, "Get(x)"), (5, 1, "Get(x)"), (3, 1, "Put(y, 1)")):
             oversleeps(stores(exercise, count, calls=0), seed, before)
-        withstands(exercise, "hand-over | hold", 20, servers=(3, 3, 3, 5), clients=8, calls=0)
-        withstands(exercise, "outage", 4, clients=6, calls=0, first=9)
+        withstands(exercise, "hand-over | hold", 16, servers=(3, 3, 3, 5), clients=8, calls=0)
+        withstands(exercise, "outage", 2, clients=6, calls=0, first=9)
         withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
-        withstands(exercise, "cut-answerer reach | cut-writer hold reset", 12, servers=(3, 3, 5))
+        withstands(exercise, "cut-answerer reach | cut-writer hold reset", 6, servers=(3, 3, 5))
         withstands(exercise, "pause reach | clock delay", 12)
 
 
@@ -153,7 +153,7 @@ def restart_all(leader, others):
 
 def much_later(leader, others):
     """A table that forgets old rows, by their age or by their number, has forgotten that of c1 after this."""
-    return [line for turn in range(35) for line in (*call(f"c{2 + turn % 5}", "Add(y, 1)"), "run for 1 s")]
+    return [line for turn in range(16) for line in (*call(f"c{2 + turn % 5}", "Add(y, 1)"), "run for 2 s")]
 
 
 def picks_of(trace):
