@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from inspect import unwrap
 
 from consensus_lab.grading.exercise_checks import Finding, NotWritten, answer_to, begin, perform
 from consensus_lab.kernel import Cast
@@ -100,7 +101,7 @@ def foretold(prediction: Prediction, story: Story) -> World:
     broken_off, rule = story.play(until_it_breaks_off=True), f"{type(prediction).__name__}.foretell"
     how, steps = translated(story.told) or tr("The story is '{name}'.", name=story.name), tuple(broken_off.steps)
     question = Finding("", how, story.cast, broken_off.picker, steps, rule=rule, given=len(steps))
-    is_answered = type(prediction).foretell is not Prediction.foretell
+    is_answered = unwrap(type(prediction).foretell) is not Prediction.foretell
     answer = _answer(prediction, story, question) if is_answered else story.outcome()
     if answer not in story.claims:
         question.because(

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from inspect import unwrap
 from typing import NamedTuple, NoReturn
 
 from consensus_lab.check import Exploration
@@ -160,7 +161,7 @@ def played(adversary: Adversary, game: Game) -> Played:
     """
     __tracebackhide__ = True
     match = Match(game, f"{type(adversary).__name__}.schedule", game.begin())
-    is_answered = type(adversary).schedule is not Adversary.schedule
+    is_answered = unwrap(type(adversary).schedule) is not Adversary.schedule
     asked = replace(game, open=is_answered)
     for number, line in _lines(answer_to(adversary.schedule, asked, match.finding(tr("before the first step")))):
         if not game.is_won(match.stage):
