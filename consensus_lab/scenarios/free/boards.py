@@ -50,7 +50,7 @@ FREE_BOARDS = {
     "zookeeper:counter": _recipe("A shared counter", "naming:Counter", 2),
     "zookeeper:queue": _recipe("A queue", "queues:Queue", 2),
     "zookeeper:locking-queue": _recipe("A queue that loses nothing", "queues:LockingQueue", 2),
-    "zookeeper:barrier": _recipe("A barrier", "barriers:Barrier"),
+    "zookeeper:barrier": _recipe("A barrier", "barriers:opened_late"),
     "zookeeper:double-barrier": _recipe("A double barrier", "barriers:DoubleBarrier", 2),
     "zookeeper:workers": _recipe("Commands for workers", "coordination:console_and_workers"),
     "zookeeper:services": _recipe("Service discovery", "services:Instance", 2),

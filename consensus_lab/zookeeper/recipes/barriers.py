@@ -239,3 +239,10 @@ class DoubleBarrier(Recipe, AsyncOnly):
             await enter(f"{zk.me} works")
             await again(zk.sync, "/barrier")
             await leave(f"{zk.me} works")
+
+
+async def opened_late(zk: ZooKeeper) -> None:
+    """c1 takes the barrier away after two seconds, so the others have to wait."""
+    if zk.me == "c1":
+        await zk.sleep(2)
+    await Barrier.play(zk)
