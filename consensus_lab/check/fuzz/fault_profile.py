@@ -113,7 +113,7 @@ REACTIONS: tuple[str, ...] = (
     "crash-sender",
     "echo",
 )
-REACTIONS += tuple(AMBUSHES)
+REACTIONS += tuple(AMBUSHES | PLOTS)
 """Kinds that follow from what a server has just done."""
 COUNTED = ("loss", "duplication", "delay", "late", "disk-error", *RECURRING)
 """Kinds that can be counted. The others only make a seed slow."""

@@ -212,10 +212,10 @@ class Phases:
             left -= self._request(busy)
             run.schedule(self._keep_asking, left, 1 + run.below(2 * self.plan.pace))
 
-    def _ask_for(self, reads: bool) -> bool:
+    def _ask_for(self, reads: bool) -> None:
         """A read or a write for a plot. Only the service can make requests, so they are drawn until one fits."""
         busy = {node for node, _ in self._waiting()}.intersection(self.run.cast.clients)
-        return self.run.faulty and any(self._request(busy, reads) for _ in range(MOST_DRAWS))
+        any(self._request(busy, reads) for _ in range(MOST_DRAWS) if self.run.faulty)
 
     def _request(self, busy: Container[Address] = (), reads: bool | None = None) -> bool:
         """Submit the next request. False if there is none, or if it is for a busy node or not of the wanted kind."""

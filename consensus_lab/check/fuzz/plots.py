@@ -48,7 +48,7 @@ Plot = Iterator[Wait]
 class Plotter(Ambusher):
     """`ask(reads)` gives a request to an idle client: a write, or a read if the service has any."""
 
-    def __init__(self, run: Run, often: int, kind: str, ask: Callable[[bool], object]) -> None:
+    def __init__(self, run: Run, often: int, kind: str, ask: Callable[[bool], None]) -> None:
         super().__init__(run, often)
         self.kind, self.ask = kind, ask
         self._deeds: Counter[tuple[Address, str]] = Counter()

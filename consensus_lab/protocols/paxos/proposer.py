@@ -127,7 +127,7 @@ class Proposer(Process):
 
     def patience(self) -> tuple[float, float]:
         """How long a ballot may take, in seconds. It is a range, so that two proposers do not stay in step."""
-        longest = min(PATIENCE * 2 ** (self.tries + 1), MOST_PATIENCE)
+        longest = min(PATIENCE * 2 ** min(self.tries + 1, 30), MOST_PATIENCE)
         return PATIENCE, longest
 
     # -- the end ------------------------------------------------------------------------------------------------------

@@ -12,13 +12,14 @@ from consensus_lab.scenarios.targets import cast_of
 from tests.check.fuzz import raft
 from tests.check.fuzz.runs import as_steps
 
-pytestmark = [pytest.mark.long, pytest.mark.parametrize("plot", PLOTS)]
+pytestmark = pytest.mark.long
 
 
 def schedule_of(plot: str) -> Schedule:
     return Schedule("", "", (Mix.of(plot, "hold"),), steps=600)
 
 
+@pytest.mark.parametrize("plot", PLOTS)
 def test_right_protocols_withstand_it(plot: str, first_seed: int, amount):
     for cast in (replicated_log.cast(3, 6), replicated_log.cast(2), raft.cast(5), cast_of("two-phase-commit", {})):
         campaign = Campaign(cast, (), schedule=schedule_of(plot))
@@ -26,7 +27,14 @@ def test_right_protocols_withstand_it(plot: str, first_seed: int, amount):
         assert campaign.statistics.struck[plot]
 
 
+@pytest.mark.parametrize("plot", PLOTS)
 def test_a_world_repeats_it(plot: str, first_seed: int):
     doomed = replace(replicated_log.cast(3, 6), eventually=(Invariant("NEVER", "", lambda view: "never"),))
     failure = Campaign(doomed, (), schedule=replace(schedule_of(plot), patience=0.0)).failure(first_seed)
     assert len(as_steps(doomed, failure.trail)) == len(failure.trail)
+
+
+def test_a_proposer_outlasts_an_outage_of_more_than_a_thousand_ballots():
+    campaign = Campaign(cast_of("paxos", {}), tuple(PLOTS))
+    assert campaign.run([7]) is None
+    assert campaign.statistics.timeouts > 1024

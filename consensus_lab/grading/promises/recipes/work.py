@@ -252,7 +252,7 @@ class TakesTheFirst(Promise):
 
     def bursts(self) -> list[Race]:
         puts = [partial(_puts, path=self.path, elements=[each]) for each in ((100, b"next"), (0, b"urgent"))]
-        acts = [self.calls("c1", "get"), self.other_takes, *puts]
+        acts: list[Act] = [self.calls("c1", "get"), self.other_takes, *puts]
         return [Race(given, acts) for given in ([], _for_two(self.path)[-1])]
 
     def elements(self, tree: Tree) -> dict[str, Node]:
