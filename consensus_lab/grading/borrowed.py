@@ -17,14 +17,6 @@ from consensus_lab.scenarios.user_files import python_source
 
 def borrowed(book: Workbook) -> Iterator[str]:
     """The exercises whose class has no rule of its own, or one that calls the rule it should replace."""
-    for exercise, methods in _methods(book):
-        rules = [method for method in methods if method.name in exercise.rules]
-        calls = (call for rule in rules for call in ast.walk(rule))
-        if len(rules) < len(exercise.rules) or any(map(partial(calls_inherited, exercise), calls)):
-            yield exercise.name
-
-
-def _methods(book: Workbook) -> Iterator[tuple[Exercise, list[Function]]]:
     if book.lesson.is_project:
         return  # its stages have no rule
     try:
@@ -34,7 +26,10 @@ def _methods(book: Workbook) -> Iterator[tuple[Exercise, list[Function]]]:
     classes = {node.name: node for node in body if isinstance(node, ast.ClassDef)}
     for exercise in book.lesson.exercises:
         parts = classes[exercise.name].body if exercise.name in classes else []
-        yield exercise, [part for part in parts if isinstance(part, Function)]
+        rules = [part for part in parts if isinstance(part, Function) and part.name in exercise.rules]
+        calls = (call for rule in rules for call in ast.walk(rule))
+        if len(rules) < len(exercise.rules) or any(map(partial(calls_inherited, exercise), calls)):
+            yield exercise.name
 
 
 def calls_inherited(exercise: Exercise, node: ast.AST) -> bool:

@@ -11,14 +11,7 @@ from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Context
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import election, zab
-from consensus_lab.protocols.election.messages import (
-    LeaderLost,
-    Notification,
-    State,
-    Vote,
-    Zxid,
-    address_of,
-)
+from consensus_lab.protocols.election.messages import LeaderLost, Notification, State, Vote, Zxid, address_of
 from consensus_lab.protocols.election.peer import Peer
 
 LOOKING = State.LOOKING

@@ -14,27 +14,8 @@ from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import cast
+from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put, Store, execute
-from consensus_lab.protocols.multi_paxos.messages import (
-    NOOP,
-    Accept,
-    Accepted,
-    Ballot,
-    CatchUp,
-    Chosen,
-    Command,
-    Commit,
-    Confirm,
-    Confirmed,
-    Decisions,
-    LeaderSilent,
-    Nack,
-    Promise,
-    Reply,
-    Request,
-    Snapshot,
-    State,
-)
 
 CLIENTS = ("c1", "c2", "c10")
 OPERATIONS: tuple[Operation, ...] = (
@@ -42,8 +23,8 @@ OPERATIONS: tuple[Operation, ...] = (
     *(Add("n10", 0), Put("n9", None), Get("z")),
     *(Put(" a ", " "), Put("0", "None"), Put("a", "\x00")),
 )
-RED, BLUE = Request("c1", 1, Put("x", "red")), Request("c2", 1, Put("x", "blue"))
-COMMANDS: tuple[Command, ...] = (RED, BLUE, NOOP, Request("c1", 2, Get("x")))
+RED, BLUE = m.Request("c1", 1, Put("x", "red")), m.Request("c2", 1, Put("x", "blue"))
+COMMANDS: tuple[m.Command, ...] = (RED, BLUE, m.NOOP, m.Request("c1", 2, Get("x")))
 
 
 def last_server(trial: Trial, size: int = 3, clients: int = 0, **parameters: Any) -> Alone:
@@ -56,15 +37,14 @@ def _servers(node: Alone) -> list[Address]:
     return [other for other in node.others if other.startswith("s")]
 
 
-def stands(node: Alone, above: int = 1) -> Ballot:
+def stands(node: Alone, above: int = 1) -> m.Ballot:
     """Let the server ask for promises in a ballot above this number, and count its own."""
     with node.quietly():
         if _servers(node):
-            node.hears("s1", Nack(Ballot(1, node.me), Ballot(above, "s1")))
-            node.fires(LeaderSilent())
+            node.hears("s1", m.Nack(m.Ballot(1, node.me), m.Ballot(above, "s1")))
+            node.fires(m.LeaderSilent())
         node.hears_itself()
-    ballot: Ballot = node.process.ballot
-    return ballot
+    return m.Ballot(*node.process.ballot)
 
 
 def proposes_the_highest_votes(trial: Trial) -> None:
@@ -74,7 +54,7 @@ def proposes_the_highest_votes(trial: Trial) -> None:
     node = last_server(trial, size)
     earlier = ballots(trial, 3, ("s1", "s2"))
     proposals = [
-        [Accept(each, slot, pick(trial, COMMANDS), pick(trial, range(slot))) for each in earlier]
+        [m.Accept(each, slot, pick(trial, COMMANDS), pick(trial, range(slot))) for each in earlier]
         for slot in range(1, up_to(trial, 4) + 1)
     ]
     own = [vote for row in proposals if (vote := pick(trial, (None, None, *row)))]
@@ -83,18 +63,18 @@ def proposes_the_highest_votes(trial: Trial) -> None:
     ballot, reported, applied = stands(node, earlier[-1].number), own, node.process.applied
     for server in shuffled(trial, _servers(node))[: size // 2]:
         votes = tuple(vote for row in proposals if (vote := pick(trial, (None, *row))))
-        node.hears(server, Promise(ballot, votes, None))
+        node.hears(server, m.Promise(ballot, votes, None))
         reported += votes
     proposes_for_each_slot(trial, node, reported, applied)
 
 
-def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[Accept], applied: int) -> None:
+def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[m.Accept], applied: int) -> None:
     """In its last step a new leader has proposed what these votes demand, for all slots after `applied`."""
-    proposed = {accept.slot: accept.command for accept in node.turn.sent(Accept)}
+    proposed = {accept.slot: accept.command for accept in node.turn.sent(m.Accept)}
     for slot in range(applied + 1, max((vote.slot for vote in reported), default=0) + 1):
         highest = max((vote for vote in reported if vote.slot == slot), key=lambda vote: vote.ballot, default=None)
         trial.require(
-            proposed.get(slot) == (highest.command if highest else NOOP),
+            proposed.get(slot) == (highest.command if highest else m.NOOP),
             "it chose {command} for slot {slot}, where the highest vote is {vote}. That vote may be chosen already, so "
             "its command must be proposed. Without a vote, NOOP fills the slot.",
             command=Short(proposed.get(slot)),
@@ -104,13 +84,13 @@ def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[Accept], ap
 
 
 def _applies(
-    trial: Trial, node: Alone, log: Sequence[Command], before: int, least: int, most: int, why: str = ""
+    trial: Trial, node: Alone, log: Sequence[m.Command], before: int, least: int, most: int, why: str = ""
 ) -> int:
     """In its last step the server has applied the log after `before`, up to a slot within these limits. Returns it."""
     last = before + len(node.turn.decided)
     order = why or tr("All replicas must apply the chosen commands once and in order.")
     for slot, decided in enumerate(node.turn.decided, before + 1):
-        due = Chosen(slot, log[slot - 1]) if slot <= len(log) else None
+        due = m.Chosen(slot, log[slot - 1]) if slot <= len(log) else None
         other = "it applied {found}, but the next chosen command is {due}. {why}"
         trial.require(decided == due, other, found=Short(decided), due=Short(due), why=order)
     trial.require(last <= most, "it applied slot {slot}, but cannot know yet that this slot is chosen.", slot=most + 1)
@@ -136,20 +116,20 @@ class _Leaders:
         earlier = sorted(pick(trial, (0, 0, 1, 2)) for _ in self.ballots[1:])
         self.knows = dict(zip(self.ballots, [*earlier, len(self.log)], strict=True))
 
-    def news(self, ballot: Ballot, slot: int, committed: int) -> Accept | Commit:
+    def news(self, ballot: m.Ballot, slot: int, committed: int) -> m.Accept | m.Commit:
         """The proposal for this slot. For slot 0, only the news of what is chosen."""
         if not slot:
-            return Commit(Ballot(*ballot), committed)
-        command = self.log[slot - 1] if slot <= self.knows[ballot] else Request("c3", slot, Put("x", ballot.number))
-        return Accept(ballot, slot, command, min(committed, slot - 1))
+            return m.Commit(m.Ballot(*ballot), committed)
+        command = self.log[slot - 1] if slot <= self.knows[ballot] else m.Request("c3", slot, Put("x", ballot.number))
+        return m.Accept(ballot, slot, command, min(committed, slot - 1))
 
-    def in_any_order(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
+    def in_any_order(self, trial: Trial) -> Iterator[m.Accept | m.Commit | m.Decisions]:
         """Their messages arrive in any order, or never."""
         for leaders in sorted([1, 2, 3, 4] * up_to(trial, 3)):
             ballot, slot = pick(trial, self.ballots[:leaders][-2:]), pick(trial, (1, 2, 3, 4, 0, 0))
             yield self.news(ballot, slot, pick(trial, range(self.knows[ballot] + 1)))
 
-    def slot_by_slot(self, trial: Trial) -> Iterator[Accept | Commit | Decisions]:
+    def slot_by_slot(self, trial: Trial) -> Iterator[m.Accept | m.Commit | m.Decisions]:
         """Each slot has a new vote, an old one or none, and is known to be chosen or not. Then comes the news.
 
         Messages in any order seldom leave such a mixture, because the first slots are soon applied. A gap hides
@@ -163,7 +143,7 @@ class _Leaders:
             slots[gap] = pick(trial, (None, old)), False
         for ballot, slot in sorted((ballot, slot) for slot, (ballot, _) in slots.items() if ballot):
             yield self.news(ballot, slot, 0)
-        yield from (Decisions(slot, (self.log[slot - 1],), slot) for slot, (_, known) in slots.items() if known)
+        yield from (m.Decisions(slot, (self.log[slot - 1],), slot) for slot, (_, known) in slots.items() if known)
         yield self.news(new, pick(trial, (0, 0, last)), pick(trial, (last, last, *slots)))
 
 
@@ -175,19 +155,21 @@ def relies_on_this_ballot(trial: Trial) -> None:
     learns(trial, node, leaders.log, messages(leaders, trial))
 
 
-def learns(trial: Trial, node: Alone, log: Sequence[Command], messages: Iterable[Accept | Commit | Decisions]) -> None:
+def learns(
+    trial: Trial, node: Alone, log: Sequence[m.Command], messages: Iterable[m.Accept | m.Commit | m.Decisions]
+) -> None:
     """Deliver these messages about this log, and judge after each what the server has learned and applied."""
-    votes: dict[int, Ballot] = {}
+    votes: dict[int, m.Ballot] = {}
     chosen: set[int] = set()  # the slots of which it was told that they are chosen
     applied = 0
     why = tr("A vote from another ballot than the sender's may be for a command that was never chosen.")
     for news in messages:
         sure = {*range(1, applied + 1), *node.process.decisions}
-        if isinstance(news, Decisions):
+        if isinstance(news, m.Decisions):
             chosen.add(news.committed)
             node.hears("s1", news)
         else:
-            if isinstance(news, Accept) and news.ballot >= node.process.promised:
+            if isinstance(news, m.Accept) and news.ballot >= node.process.promised:
                 votes[news.slot] = news.ballot
             chosen.update(range(1, news.committed + 1))
             sure.update(slot for slot, ballot in votes.items() if ballot == news.ballot and slot <= news.committed)
@@ -213,24 +195,24 @@ def applies_in_order(trial: Trial) -> None:
     for _ in range(6):
         first = pick(trial, range(max(1, applied - 1), min(len(log), applied + 4) + 1))
         commands = tuple(log[first - 1 :][: pick(trial, (1, 2, 3, len(log)))])
-        node.hears("s1", Decisions(first, commands, len(log)))
+        node.hears("s1", m.Decisions(first, commands, len(log)))
         known.update(range(first, first + len(commands)))
         applied = _applies(trial, node, log, applied, _before_the_gap(known), _before_the_gap(known))
         kept = {slot: log[slot - 1] for slot in known if slot > node.process.snapshot.slot}
         node.has("decisions", kept, tr("Applied commands must stay there, because other replicas ask for them."))
-    node.hears("s2", CatchUp(1))
+    node.hears("s2", m.CatchUp(1))
 
 
 def catches_up(trial: Trial, votes: bool, count: int = LONG) -> None:
     """A long backlog, of its own votes or of decisions behind a gap, is applied in one step."""
-    node, log, ballot = last_server(trial), [NOOP] * count, Ballot(1, "s1")
+    node, log, ballot = last_server(trial), [m.NOOP] * count, m.Ballot(1, "s1")
     trial.given("with a backlog of {count} items", count=count)
     with node.quietly():
         for slot in range(1, count + 1) if votes else ():
-            node.hears("s1", Accept(ballot, slot, NOOP, 0))
+            node.hears("s1", m.Accept(ballot, slot, m.NOOP, 0))
         if not votes:
-            node.hears("s1", Decisions(2, tuple(log[1:]), count))
-    node.hears("s1", Commit(ballot, count) if votes else Decisions(1, (NOOP,), count))
+            node.hears("s1", m.Decisions(2, tuple(log[1:]), count))
+    node.hears("s1", m.Commit(ballot, count) if votes else m.Decisions(1, (m.NOOP,), count))
     _applies(trial, node, log, 0, count, count)
 
 
@@ -238,26 +220,26 @@ def catches_up(trial: Trial, votes: bool, count: int = LONG) -> None:
 class _Machine:
     """A log of requests as clients make them, with repetitions and no-ops, and the state after it."""
 
-    log: list[Command] = field(default_factory=list)
+    log: list[m.Command] = field(default_factory=list)
     store: Store = field(default_factory=dict)
-    table: dict[Address, Reply] = field(default_factory=dict)
+    table: dict[Address, m.Reply] = field(default_factory=dict)
 
-    def next_command(self, trial: Trial) -> Command:
+    def next_command(self, trial: Trial) -> m.Command:
         """A new request, an earlier one again, or a no-op. A client's numbers may have gaps, and often pass 9."""
         what = pick(trial, ("new", "new", "new", "again", "again", "nothing"))
         if what != "new":
-            return pick(trial, self.log) if what == "again" and self.log else NOOP
+            return pick(trial, self.log) if what == "again" and self.log else m.NOOP
         client = pick(trial, CLIENTS)
         last = self.table[client].number if client in self.table else pick(trial, (0, 8, 256))
-        return Request(client, last + pick(trial, (1, 1, 2)), pick(trial, OPERATIONS))
+        return m.Request(client, last + pick(trial, (1, 1, 2)), pick(trial, OPERATIONS))
 
-    def apply(self, command: Command) -> None:
+    def apply(self, command: m.Command) -> None:
         self.log.append(command)
-        if isinstance(command, Request):
+        if isinstance(command, m.Request):
             last = self.table.get(command.client)
             if last is None or last.number < command.number:
                 result = execute(self.store, command.operation)
-                self.table[command.client] = Reply(command.client, command.number, result, len(self.log))
+                self.table[command.client] = m.Reply(command.client, command.number, result, len(self.log))
 
     def is_that_of(self, node: Alone) -> None:
         why = tr("A request takes effect once, and never after a later one of its client.")
@@ -272,10 +254,10 @@ def performs_once(trial: Trial) -> None:
     for slot in range(1, 10):
         command = machine.next_command(trial)
         before = node.process.clone()
-        node.hears("s1", Decisions(slot, (command,), slot))
+        node.hears("s1", m.Decisions(slot, (command,), slot))
         machine.apply(command)
         machine.is_that_of(node)
-        if isinstance(command, Request):  # a follower does not send the reply, so the rule is asked once more
+        if isinstance(command, m.Request):  # a follower does not send the reply, so the rule is asked once more
             before.applied = slot
             reply, due = before.perform(command), machine.table[command.client]
             trial.require(
@@ -293,10 +275,10 @@ def snapshots_the_state(trial: Trial) -> None:
     node, machine = last_server(trial, snapshot_every=every), _Machine()
     for slot in range(1, 10):
         command = machine.next_command(trial)
-        turn = node.hears("s1", Decisions(slot, (command,), slot))
+        turn = node.hears("s1", m.Decisions(slot, (command,), slot))
         machine.apply(command)
         replies = tuple(machine.table[client] for client in sorted(machine.table))
-        due = Snapshot(slot, tuple(sorted(machine.store.items())), replies)
+        due = m.Snapshot(slot, tuple(sorted(machine.store.items())), replies)
         why = tr("The log is deleted now, so the snapshot must hold the whole state, sorted: {due}.", due=Short(due))
         node.must(slot % every or turn.written == [due], why)
         machine.is_that_of(node)
@@ -314,51 +296,51 @@ class _Reads:
         self.node = node = last_server(trial, size, 4, reads="index")
         self.needed = size // 2  # confirmations besides its own
         self.coming: list[tuple[Address, Any]] = []
-        self.waiting: dict[Request, int] = {}  # for each read, the last round that began before it came
-        self.due: dict[Request, tuple[int, int]] = {}  # the round that a read began, and the last slot proposed by then
+        self.waiting: dict[m.Request, int] = {}  # for each read, the last round that began before it came
+        self.due: dict[m.Request, tuple[int, int]] = {}  # each read's round, and the last slot proposed by then
         self.confirmed: dict[Address, int] = {}
         self.round = 0
         if self.recovered > 1 and pick(trial, (False, True)):
-            node.hears("s1", Decisions(1, COMMANDS[:1], 1))
+            node.hears("s1", m.Decisions(1, COMMANDS[:1], 1))
         ballot = stands(node)
-        votes = tuple(Accept(Ballot(1, "s1"), slot + 1, COMMANDS[slot], 0) for slot in range(self.recovered))
+        votes = tuple(m.Accept(m.Ballot(1, "s1"), slot + 1, COMMANDS[slot], 0) for slot in range(self.recovered))
         with node.quietly():
             for server in _servers(node)[: self.needed]:
-                self.deliver(server, Promise(ballot, votes, None))
-        assert node.process.state is State.LEADING
+                self.deliver(server, m.Promise(ballot, votes, None))
+        assert node.process.state is m.State.LEADING
 
     def deliver(self, sender: Address, message: Any) -> None:
         node = self.node
-        is_read = isinstance(message, Request) and isinstance(message.operation, Get)
+        is_read = isinstance(message, m.Request) and isinstance(message.operation, Get)
         if is_read:
             self.waiting.setdefault(message, self.round)
-        if isinstance(message, Confirmed):
+        if isinstance(message, m.Confirmed):
             self.confirmed[sender] = max(self.confirmed.get(sender, 0), message.round)
         turn = node.hears(sender, message)
         node.must(not (is_read and turn.written), tr("A read needs no slot and no disk."))
         for to, sent, *_ in turn.left:
-            if isinstance(sent, Confirm):
+            if isinstance(sent, m.Confirm):
                 self.round = max(self.round, sent.round)
-                self.coming.append((to, Confirmed(sent.ballot, sent.round)))
-            elif isinstance(sent, Accept | Accepted):
-                self.coming.append((to, Accepted(sent.ballot, sent.slot)))
-            elif isinstance(sent, Reply) and sent.client != "c3":
+                self.coming.append((to, m.Confirmed(sent.ballot, sent.round)))
+            elif isinstance(sent, m.Accept | m.Accepted):
+                self.coming.append((to, m.Accepted(sent.ballot, sent.slot)))
+            elif isinstance(sent, m.Reply) and sent.client != "c3":
                 self._judge(to, sent)
-        if is_read and (turn.sent(Confirm) or not self.needed):
+        if is_read and (turn.sent(m.Confirm) or not self.needed):
             self.due[message] = self.round, node.process.next_slot - 1
         for read in filter(self._is_due, self.waiting):
             why = tr("A majority has confirmed its round, and all slots before it are applied.")
             node.must(False, tr("{read} must be answered now. {why}", read=Short(read), why=why))
 
-    def _is_due(self, read: Request) -> bool:
+    def _is_due(self, read: m.Request) -> bool:
         if read not in self.due:
             return False
         own_round, slot = self.due[read]
         confirmations = sum(number >= own_round for number in self.confirmed.values())
         return confirmations >= self.needed and self.node.process.applied >= slot
 
-    def _judge(self, to: Address, reply: Reply) -> None:
-        node, read = self.node, Request(to, reply.number, Get("x"))
+    def _judge(self, to: Address, reply: m.Reply) -> None:
+        node, read = self.node, m.Request(to, reply.number, Get("x"))
         node.must(read in self.waiting and reply.client == to, tr("Only a client that waits gets an answer, once."))
         before = self.waiting.pop(read)
         node.must(
@@ -379,11 +361,11 @@ def reads_are_fresh(trial: Trial) -> None:
         if what == "read":
             client = pick(trial, ("c1", "c2", "c4"))
             again = [read for read in reads.waiting if read.client == client]
-            reads.deliver(client, again[0] if again else Request(client, number, Get("x")))
+            reads.deliver(client, again[0] if again else m.Request(client, number, Get("x")))
         elif what == "write":
-            reads.deliver("c3", Request("c3", number, Put("y", number)))
+            reads.deliver("c3", m.Request("c3", number, Put("y", number)))
         elif what == "lose":
-            reads.coming = [(sender, each) for sender, each in reads.coming if not isinstance(each, Confirmed)]
+            reads.coming = [(sender, each) for sender, each in reads.coming if not isinstance(each, m.Confirmed)]
             for read in list(reads.waiting):
                 reads.deliver(read.client, read)
         elif reads.coming:

@@ -10,45 +10,34 @@ from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.paxos import cast
-from consensus_lab.protocols.paxos.messages import (
-    BOTTOM,
-    Accept,
-    Accepted,
-    Ballot,
-    Decided,
-    Nack,
-    Overdue,
-    Prepare,
-    Promise,
-    Propose,
-)
+from consensus_lab.protocols.paxos import messages as m
 
 PROPOSERS = ("p1", "p2", "p3")
 NUMBERS = (1, 2, 3, 9, 10, 11, 257)
 VALUES = ("red", "blue", "", 0, "green", *pools.LIKE_NOTHING)
 
 
-def ballots(trial: Trial, count: int, proposers: tuple[str, ...] = PROPOSERS) -> list[Ballot]:
+def ballots(trial: Trial, count: int, proposers: tuple[str, ...] = PROPOSERS) -> list[m.Ballot]:
     """So many different ballots in rising order. Often two have the same number."""
     numbers = NUMBERS[pick(trial, range(len(NUMBERS) - 2)) :][: pick(trial, (2, 3))]
-    rest = [Ballot(number, proposer) for number in numbers for proposer in proposers]
+    rest = [m.Ballot(number, proposer) for number in numbers for proposer in proposers]
     return sorted(rest.pop(pick(trial, range(len(rest)))) for _ in range(min(count, len(rest))))
 
 
-def _requests(trial: Trial, node: Alone) -> Iterator[tuple[Prepare | Accept, Ballot, Accept | None]]:
+def _requests(trial: Trial, node: Alone) -> Iterator[tuple[m.Prepare | m.Accept, m.Ballot, m.Accept | None]]:
     """Deliver requests in any order, with crashes between them. Yields each with the promise and the vote before it."""
-    proposals = [Accept(ballot, pick(trial, VALUES)) for ballot in ballots(trial, 5)]
-    promised, accepted = BOTTOM, None
+    proposals = [m.Accept(ballot, pick(trial, VALUES)) for ballot in ballots(trial, 5)]
+    promised, accepted = m.BOTTOM, None
     for known in sorted([2, 3, 4, 5, 6] * up_to(trial, 2)):
         if pick(trial, (False,) * 7 + (True,)):
             node.restarts()
         proposal = pick(trial, proposals[:known])  # or the highest would come early, and refuse all others
-        requests: tuple[Prepare | Accept, ...] = Prepare(Ballot(*proposal.ballot)), proposal
+        requests: tuple[m.Prepare | m.Accept, ...] = m.Prepare(m.Ballot(*proposal.ballot)), proposal
         request = pick(trial, requests)
         node.hears(proposal.ballot.proposer, request)
         yield request, promised, accepted
         if request.ballot >= promised:
-            promised, accepted = request.ballot, request if isinstance(request, Accept) else accepted
+            promised, accepted = request.ballot, request if isinstance(request, m.Accept) else accepted
         node.has("promised", promised, tr("It must remember its highest promise, and a vote is a promise, too."))
         node.has("accepted", accepted, tr("It must remember its latest vote, because that value may be chosen."))
 
@@ -64,8 +53,8 @@ def foresees(trial: Trial) -> None:
                 foreseen=Short(surprise.foreseen),
                 answered=Short(surprise.answered),
             )
-        higher = Ballot(request.ballot.number + 1, "p1")
-        for question in (request, Prepare(higher), Accept(higher, "red")):
+        higher = m.Ballot(request.ballot.number + 1, "p1")
+        for question in (request, m.Prepare(higher), m.Accept(higher, "red")):
             node.asked("foresee", question)
 
 
@@ -75,19 +64,19 @@ def acceptor_keeps_its_word(trial: Trial) -> None:
     node = Alone(trial, players, "a1", slow=True)
     for request, promised, accepted in _requests(trial, node):
         turn, ballot = node.turn, request.ballot
-        answer = Promise(ballot, accepted) if isinstance(request, Prepare) else Accepted(ballot, request.value)
-        answers = turn.sent(Promise, Accepted)
+        answer = m.Promise(ballot, accepted) if isinstance(request, m.Prepare) else m.Accepted(ballot, request.value)
+        answers = turn.sent(m.Promise, m.Accepted)
         if ballot < promised:
             why = tr("It has promised {ballot}, so it must refuse every lower ballot.", ballot=Short(promised))
             node.must(not answers and not turn.written, why)
             continue
-        repeated = ballot == promised if isinstance(request, Prepare) else request == accepted
-        receivers = {ballot.proposer} if isinstance(request, Prepare) else node.process.learners
-        if answers and isinstance(request, Prepare):
+        repeated = ballot == promised if isinstance(request, m.Prepare) else request == accepted
+        receivers = {ballot.proposer} if isinstance(request, m.Prepare) else node.process.learners
+        if answers and isinstance(request, m.Prepare):
             why = tr("The promise must be {answer}, with its latest vote: that may be chosen.", answer=Short(answer))
             node.must(set(answers) == {answer}, why)
         why = tr("A vote costs one forced write, because its record is a promise, too. A second one costs time.")
-        node.must(isinstance(request, Prepare) or turn.forced <= 1, why)
+        node.must(isinstance(request, m.Prepare) or turn.forced <= 1, why)
         node.must(
             (repeated and not answers) or (set(answers) == {answer} and turn.receivers(answer) >= receivers),
             tr(
@@ -96,7 +85,7 @@ def acceptor_keeps_its_word(trial: Trial) -> None:
                 answer=Short(answer),
             ),
         )
-        vote = request if isinstance(request, Accept) else accepted
+        vote = request if isinstance(request, m.Accept) else accepted
         for after_a_crash in map(node.restored, turn.disks(answer)[:1]):
             kept = (after_a_crash.promised, after_a_crash.accepted) == (ballot, vote)
             node.must(kept, tr("Others rely on this answer, so it must not leave before its record is on disk."))
@@ -110,16 +99,16 @@ def proposes_the_highest_vote(trial: Trial) -> None:
     node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
     acceptors = _begins(node, own)
     for _ in range(3):
-        votes = [None, *(Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
+        votes = [None, *(m.Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
         reported = {acceptor: pick(trial, votes) for acceptor in shuffled(trial, acceptors)[: size // 2 + 1]}
         _proposes(node, reported, own)
 
 
-RISING = (Ballot(9, "p3"), Ballot(10, "p2"), Ballot(10, "p3"))
-VOTES = pools.mixtures((None, *map(Accept, RISING, ("red", "blue", ""))))
+RISING = (m.Ballot(9, "p3"), m.Ballot(10, "p2"), m.Ballot(10, "p3"))
+VOTES = pools.mixtures((None, *map(m.Accept, RISING, ("red", "blue", ""))))
 
 
-def proposes_after(trial: Trial, votes: tuple[Accept | None, ...]) -> None:
+def proposes_after(trial: Trial, votes: tuple[m.Accept | None, ...]) -> None:
     """The same for a majority that reports these votes."""
     size = 2 * len(votes) - 1
     trial.given("with {count} acceptors and the client's value {value}", count=size, value="green")
@@ -131,26 +120,26 @@ def proposes_after(trial: Trial, votes: tuple[Accept | None, ...]) -> None:
 def _begins(node: Alone, own: object) -> list[str]:
     """Give a proposer its client's value. Returns the acceptors."""
     with node.quietly():
-        node.hears(CLIENT, Propose(own))
+        node.hears(CLIENT, m.Propose(own))
     return [other for other in node.others if other.startswith("a")]
 
 
-def _proposes(node: Alone, reported: dict[str, Accept | None], own: object) -> None:
+def _proposes(node: Alone, reported: dict[str, m.Accept | None], own: object) -> None:
     highest = max(filter(None, reported.values()), key=lambda vote: vote.ballot, default=None)
     with node.quietly():  # its next ballot must be above all votes
         if highest and highest.ballot > node.process.ballot:
-            node.hears("a1", Nack(node.process.ballot, highest.ballot))
-        node.fires(Overdue())
+            node.hears("a1", m.Nack(node.process.ballot, highest.ballot))
+        node.fires(m.Overdue())
     ballot = node.process.ballot
     for acceptor, vote in reported.items():
-        node.hears(acceptor, Promise(ballot, vote))
-    proposed = set(node.turn.sent(Accept))
+        node.hears(acceptor, m.Promise(ballot, vote))
+    proposed = set(node.turn.sent(m.Accept))
     if highest:
         why = tr("The highest vote is {vote}. It may be chosen already, so it must be proposed.", vote=Short(highest))
-        node.must(proposed == {Accept(ballot, highest.value)}, why)
+        node.must(proposed == {m.Accept(ballot, highest.value)}, why)
     else:
         why = tr("No vote is reported, so it must propose the value that its client wants.")
-        node.must(proposed == {Accept(ballot, own)}, why)
+        node.must(proposed == {m.Accept(ballot, own)}, why)
 
 
 def learns_from_a_majority(trial: Trial) -> None:
@@ -159,12 +148,12 @@ def learns_from_a_majority(trial: Trial) -> None:
     trial.given("with {count} acceptors", count=size)
     node = Alone(trial, cast(3, size, 1, learner=trial.kind), "l1")
     acceptors, chosen = [other for other in node.others if other.startswith("a")], pick(trial, VALUES)
-    votes: list[tuple[str, Accepted]] = []
+    votes: list[tuple[str, m.Accepted]] = []
     for ballot in ballots(trial, 3):
         voters = subset(trial, acceptors)
         value = chosen if 2 * len(voters) > size else pick(trial, (chosen, *VALUES))
-        votes += [(voter, Accepted(ballot, value)) for voter in (*voters, *subset(trial, voters[:2]))]
-    heard: dict[Ballot, set[str]] = {}
+        votes += [(voter, m.Accepted(ballot, value)) for voter in (*voters, *subset(trial, voters[:2]))]
+    heard: dict[m.Ballot, set[str]] = {}
     learned = False
     for voter, vote in shuffled(trial, votes):
         was_chosen = 2 * len(heard.setdefault(vote.ballot, set())) > size
@@ -176,11 +165,11 @@ def learns_from_a_majority(trial: Trial) -> None:
                 "A majority has voted in {ballot}: its value is chosen, and its proposer must hear that.",
                 ballot=Short(vote.ballot),
             )
-            node.must(vote.ballot.proposer in turn.receivers(Decided(chosen)), why)
+            node.must(vote.ballot.proposer in turn.receivers(m.Decided(chosen)), why)
             node.must(learned or turn.decided, tr("The value is chosen, so the learner must learn it now."))
         node.must(not (learned and turn.decided), tr("self.learn announces the value only once."))
         learned |= is_chosen
-        announced = [*turn.decided, *(message.value for message in turn.sent(Decided))]
+        announced = [*turn.decided, *(message.value for message in turn.sent(m.Decided))]
         why = tr("A value is chosen only when more than half of the acceptors have voted for it in the same ballot.")
         node.must(all(learned and value == chosen for value in announced), why)
 
@@ -189,8 +178,8 @@ def never_repeats_a_ballot(trial: Trial) -> None:
     """Each ballot is its own, higher than all before, and on disk before it is used."""
     me = pick(trial, PROPOSERS)
     node = Alone(trial, cast(3, proposer=trial.kind), me)
-    used = seen = BOTTOM
-    node.hears(CLIENT, Propose("red"))
+    used = seen = m.BOTTOM
+    node.hears(CLIENT, m.Propose("red"))
     for _ in range(7):
         ballot = node.process.ballot
         node.must(ballot.proposer == me, tr("A ballot must have this proposer's name, or another could use it, too."))
@@ -198,15 +187,15 @@ def never_repeats_a_ballot(trial: Trial) -> None:
         node.must(ballot > used, why)
         node.must(ballot > seen, tr("Acceptors have promised {ballot}, and refuse all below it.", ballot=Short(seen)))
         why = tr("The ballot must be on disk before Prepare leaves, or after a crash it is used again.")
-        node.must(all(node.restored(disk).ballot >= ballot for disk in node.turn.disks(Prepare(ballot))[:1]), why)
+        node.must(all(node.restored(disk).ballot >= ballot for disk in node.turn.disks(m.Prepare(ballot))[:1]), why)
         used = ballot
-        higher = Ballot(ballot.number + pick(trial, (0, 1, 2, 8)), pick(trial, PROPOSERS))
+        higher = m.Ballot(ballot.number + pick(trial, (0, 1, 2, 8)), pick(trial, PROPOSERS))
         if higher > ballot and higher.proposer != me:
-            node.hears("a1", Nack(ballot, higher))
+            node.hears("a1", m.Nack(ballot, higher))
             seen = max(seen, higher)
         if pick(trial, (False, False, True)):
             node.restarts()
-            seen = BOTTOM
-            node.hears(CLIENT, Propose("blue"))
+            seen = m.BOTTOM
+            node.hears(CLIENT, m.Propose("blue"))
         else:
-            node.fires(Overdue())
+            node.fires(m.Overdue())

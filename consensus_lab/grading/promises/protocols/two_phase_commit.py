@@ -10,21 +10,7 @@ from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.two_phase_commit import cast
-from consensus_lab.protocols.two_phase_commit.messages import (
-    Abort,
-    Ack,
-    AcksOverdue,
-    Begin,
-    Commit,
-    DecisionOverdue,
-    DecisionRequest,
-    Prepared,
-    State,
-    Verdict,
-    VoteRequest,
-    VotesOverdue,
-    Yes,
-)
+from consensus_lab.protocols.two_phase_commit import messages as m
 from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN
 
 COORDINATOR = "coordinator"
@@ -35,14 +21,14 @@ TRANSACTIONS = ("T1", "T2", "T10")
 def undecided(node: Alone, why: str) -> None:
     """In its last step the node has not decided, written or sent a verdict."""
     turn = node.turn
-    written = [record for record in turn.written if isinstance(record, Verdict)]
-    node.must(not (turn.decided or turn.sent(Commit, Abort) or written), why)
+    written = [record for record in turn.written if isinstance(record, m.Verdict)]
+    node.must(not (turn.decided or turn.sent(m.Commit, m.Abort) or written), why)
 
 
-def concluded(node: Alone, verdict: Verdict, receivers: Iterable[Address], why: str) -> None:
+def concluded(node: Alone, verdict: m.Verdict, receivers: Iterable[Address], why: str) -> None:
     """In its last step the node has decided this, and sent it to these nodes when it was on disk."""
     turn = node.turn
-    node.must(set(turn.decided) == {verdict} and set(turn.sent(Commit, Abort)) <= {verdict}, why)
+    node.must(set(turn.decided) == {verdict} and set(turn.sent(m.Commit, m.Abort)) <= {verdict}, why)
     node.must(turn.waits(verdict, verdict), tr("The decision must be on disk first, or a crash could reverse it."))
     node.must(turn.receivers(verdict) >= set(receivers), tr("Every participant must be sent the decision."))
 
@@ -52,7 +38,7 @@ def begun(trial: Trial, node: Alone) -> str:
     tx = pick(trial, TRANSACTIONS)
     trial.given("with the participants {nodes}", nodes=", ".join(node.others))
     with node.quietly():
-        node.hears(CLIENT, Begin(tx))
+        node.hears(CLIENT, m.Begin(tx))
     return tx
 
 
@@ -62,31 +48,31 @@ def commits_with_all_votes(trial: Trial) -> None:
     tx, order = begun(trial, node), shuffled(trial, node.others)
     for count, voter in enumerate(order[:-1], 1):
         for sender in (voter, *subset(trial, order[:count][-2:])):
-            node.hears(sender, Yes(tx))
+            node.hears(sender, m.Yes(tx))
             undecided(node, tr("{node} has not voted, and may still say no.", node=order[-1]))
-            node.runs(VotesOverdue(tx), None, tr("A vote is missing, so VotesOverdue must keep running."))
+            node.runs(m.VotesOverdue(tx), None, tr("A vote is missing, so VotesOverdue must keep running."))
             trial.require(
-                VotesOverdue(tx) not in node.turn.timers,
+                m.VotesOverdue(tx) not in node.turn.timers,
                 "it set VotesOverdue again. Then each repeated vote makes all participants hold their locks longer.",
             )
-    node.hears(order[-1], Yes(tx))
-    concluded(node, Commit(tx), order, tr("All have voted yes, so it must decide Commit, and nothing else."))
+    node.hears(order[-1], m.Yes(tx))
+    concluded(node, m.Commit(tx), order, tr("All have voted yes, so it must decide Commit, and nothing else."))
     again = tr("It has decided already, and must not write the decision again.")
-    node.must(node.turn.written == node.turn.decided == [Commit(tx)], again)
-    turn = node.hears(pick(trial, order), Yes(tx))
+    node.must(node.turn.written == node.turn.decided == [m.Commit(tx)], again)
+    turn = node.hears(pick(trial, order), m.Yes(tx))
     node.must(not turn.written and not turn.decided, again)
-    _tells_until_all_know(trial, node, Commit(tx))
+    _tells_until_all_know(trial, node, m.Commit(tx))
 
 
-def _tells_until_all_know(trial: Trial, node: Alone, verdict: Verdict) -> None:
+def _tells_until_all_know(trial: Trial, node: Alone, verdict: m.Verdict) -> None:
     missing = shuffled(trial, node.others)
     while missing:
         if pick(trial, (False, True)):
             why = tr("{nodes} may have missed the decision, and must be sent it again.", nodes=", ".join(missing))
-            turn = node.fires(AcksOverdue(verdict.tx), why)
+            turn = node.fires(m.AcksOverdue(verdict.tx), why)
             node.must(turn.receivers(verdict) >= set(missing), why)
-        node.hears(missing.pop(), Ack(verdict.tx))
-    node.has("state", State.DONE, tr("All have acknowledged the decision, so the transaction is over."))
+        node.hears(missing.pop(), m.Ack(verdict.tx))
+    node.has("state", m.State.DONE, tr("All have acknowledged the decision, so the transaction is over."))
 
 
 def _participant(trial: Trial) -> tuple[Alone, str, str]:
@@ -99,23 +85,25 @@ def _participant(trial: Trial) -> tuple[Alone, str, str]:
 def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
     """A participant in doubt holds the lock and the new value, and can still go either way."""
     why = tr("Until the decision comes, the resource is locked and has the new value.")
-    for name, value in (("state", State.READY), ("lock", tx), ("value", tx)):
+    for name, value in (("state", m.State.READY), ("lock", tx), ("value", tx)):
         node.has(name, value, why)
-    verdict = pick(trial, (Abort, Commit))(tx)
+    verdict = pick(trial, (m.Abort, m.Commit))(tx)
     node.hears(node.process.coordinator, verdict)
     node.has(
-        "value", old if verdict == Abort(tx) else tx, tr("Commit keeps the new value, and Abort restores the old.")
+        "value", old if verdict == m.Abort(tx) else tx, tr("Commit keeps the new value, and Abort restores the old.")
     )
 
 
 def promises_on_disk(trial: Trial) -> None:
     """Yes leaves when undo and redo are on disk."""
     node, tx, old = _participant(trial)
-    turn, record = node.hears(node.process.coordinator, VoteRequest(tx)), Prepared(tx, old, tx)
-    node.must(turn.receivers(Yes(tx)) == {node.process.coordinator}, tr("The coordinator must get Yes, or it aborts."))
+    turn, record = node.hears(node.process.coordinator, m.VoteRequest(tx)), m.Prepared(tx, old, tx)
+    node.must(
+        turn.receivers(m.Yes(tx)) == {node.process.coordinator}, tr("The coordinator must get Yes, or it aborts.")
+    )
     undecided(node, tr("A participant that has voted yes must not decide alone."))
     why = tr("{record} must be on disk before Yes leaves, or a crash breaks the promise.", record=Short(record))
-    node.must(turn.waits(Yes(tx), record), why)
+    node.must(turn.waits(m.Yes(tx), record), why)
     node.must(turn.written == [record], tr("One record is enough, and each forced write costs time."))
     _waits_for_the_decision(node, tx)
     if pick(trial, (False, True)):
@@ -125,19 +113,19 @@ def promises_on_disk(trial: Trial) -> None:
 
 def _waits_for_the_decision(node: Alone, tx: str) -> None:
     why = tr("DecisionOverdue must fire after DECISION_WITHIN seconds, because a message may be lost.")
-    node.runs(DecisionOverdue(tx), DECISION_WITHIN, why)
+    node.runs(m.DecisionOverdue(tx), DECISION_WITHIN, why)
 
 
 def keeps_asking(trial: Trial) -> None:
     """However long it takes, a participant in doubt only asks."""
     node, tx, old = _participant(trial)
-    node.hears(node.process.coordinator, VoteRequest(tx))
+    node.hears(node.process.coordinator, m.VoteRequest(tx))
     crash = pick(trial, (-1, 0, 1, 2))
     for number in range(pick(trial, (1, 2, 3, 12, 101))):
-        turn = node.restarts() if number == crash else node.fires(DecisionOverdue(tx))
+        turn = node.restarts() if number == crash else node.fires(m.DecisionOverdue(tx))
         undecided(node, tr("A participant that has voted yes must not decide alone."))
         node.must(
-            node.process.coordinator in turn.receivers(DecisionRequest(tx)),
+            node.process.coordinator in turn.receivers(m.DecisionRequest(tx)),
             tr("It must ask the coordinator each time."),
         )
         _waits_for_the_decision(node, tx)
@@ -149,19 +137,19 @@ def resumes(trial: Trial) -> None:
     """After each crash the verdict on disk is announced, and sent until all have acknowledged it."""
     node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx = begun(trial, node)
-    verdicts: tuple[Verdict, ...] = Commit(tx), Abort(tx)
+    verdicts: tuple[m.Verdict, ...] = m.Commit(tx), m.Abort(tx)
     verdict = pick(trial, verdicts)
     trial.given(
         "with {verdict} on disk and the participants {nodes}", verdict=Short(verdict), nodes=", ".join(node.others)
     )
     with node.quietly():
-        for voter in node.others if verdict == Commit(tx) else ():
-            node.hears(voter, Yes(tx))
-        if verdict == Abort(tx):
-            node.fires(VotesOverdue(tx))
+        for voter in node.others if verdict == m.Commit(tx) else ():
+            node.hears(voter, m.Yes(tx))
+        if verdict == m.Abort(tx):
+            node.fires(m.VotesOverdue(tx))
     for _ in range(pick(trial, (1, 2))):
         for participant in subset(trial, node.others[1:3]):
-            node.hears(participant, Ack(tx))
+            node.hears(participant, m.Ack(tx))
         node.restarts()
         concluded(node, verdict, node.others, tr("It must announce the decision on its disk, and no other."))
     _tells_until_all_know(trial, node, verdict)
@@ -174,16 +162,16 @@ def aborts_for_good(trial: Trial) -> None:
     me, asker, *_ = shuffled(trial, players.addresses[1:])
     trial.given("at {node}, which has not voted", node=me)
     node = Alone(trial, players, me, tx=tx, willing=pick(trial, (True, False)))
-    turn = node.hears(asker, DecisionRequest(tx))
+    turn = node.hears(asker, m.DecisionRequest(tx))
     node.must(
-        asker in turn.receivers(Abort(tx)), tr("Nobody can have committed, so the one that asks must hear Abort.")
+        asker in turn.receivers(m.Abort(tx)), tr("Nobody can have committed, so the one that asks must hear Abort.")
     )
-    node.must(set(turn.decided) == {Abort(tx)}, tr("It must decide Abort itself, too."))
-    node.must(set(turn.sent(Commit, Abort, Yes)) == {Abort(tx)}, tr("After this Abort it must never vote yes."))
+    node.must(set(turn.decided) == {m.Abort(tx)}, tr("It must decide Abort itself, too."))
+    node.must(set(turn.sent(m.Commit, m.Abort, m.Yes)) == {m.Abort(tx)}, tr("After this Abort it must never vote yes."))
     why = tr("The decision belongs on its disk, and only a forced write is sure to get there.")
-    node.must(Abort(tx) in node.disk, why)
+    node.must(m.Abort(tx) in node.disk, why)
     if pick(trial, (False, True)):
         node.restarts()
-    turn = node.hears(node.process.coordinator, VoteRequest(tx))
-    node.must(not turn.sent(Yes), tr("After this Abort it must never vote yes."))
-    node.has("state", State.ABORT, tr("A node never reverses its decision."))
+    turn = node.hears(node.process.coordinator, m.VoteRequest(tx))
+    node.must(not turn.sent(m.Yes), tr("After this Abort it must never vote yes."))
+    node.has("state", m.State.ABORT, tr("A node never reverses its decision."))
