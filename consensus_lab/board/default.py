@@ -9,6 +9,7 @@ from typing import Any
 from consensus_lab.kernel import Address, Process, View
 from consensus_lab.kernel.display import NOTHING, key_values, message_text
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_of
+from consensus_lab.kernel.stored import logs_of
 from consensus_lab.language.sentences import counted, tr
 
 MOST_FIELDS = 4
@@ -42,7 +43,26 @@ def default_board(view: View) -> Board:
     if (service := view.cast.service) is not None:
         badges |= {node: Chip(service.say(decision)) for node, decision in view.decisions if node in view.cast.clients}
     badges |= {node: Chip(tr("★ leads")) for node, process in view.processes.items() if _leads(process)}
+    column, stored = _stored(view, rows)
+    if stored:
+        columns[len(names) + 1] = column
+        cells |= {(node, len(names) + 1): chip for node, chip in stored.items()}
     return Board(badges, Grid(rows, columns, cells))
+
+
+def _stored(view: View, rows: tuple[Address, ...]) -> tuple[Column, dict[Address, Chip]]:
+    """Each server's entry where the logs first differ, or else its last. Without a log, the end of its journal."""
+    head = Chip(tr("its disk holds"), "grey")
+    journals = {node: records for node in rows if (records := view.journal(node))}
+    if not journals or not any((logs := logs_of(view, rows)).disk.values()):
+        ends = {node: "… " * (len(records) > 1) + message_text(records[-1]) for node, records in journals.items()}
+        return Column(head), {node: Chip(text, "grey") for node, text in ends.items()}
+    differing, chips = logs.differing[:1], {}
+    for node in filter(logs.of, rows):
+        index = next((at for at in differing if at in logs.of(node)), max(logs.of(node)))
+        chip = logs.chip(node, index)
+        chips[node] = chip._replace(text=f"[{index}] {chip.text}{' …' * (index < max(logs.of(node)))}")
+    return Column(Chip(logs.name, "grey"), Chip(tr("differ"), "amber") if differing else Chip()), chips
 
 
 def role_of(process: Process) -> str:

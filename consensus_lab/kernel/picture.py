@@ -207,7 +207,7 @@ def tone_number(number: int) -> Tone:
 def remembered(view: View) -> dict[Address, Any]:
     """All processes, in the order of the cast. One that is down is as its journal would bring it back."""
     up = view.processes
-    return {address: up[address] if address in up else _restored(view, address) for address in view.cast.addresses}
+    return {address: up[address] if address in up else restored(view, address) for address in view.cast.addresses}
 
 
 def unwritten(view: View, node: Address) -> tuple[Any, ...]:
@@ -221,7 +221,8 @@ def not_on_disk(chip: Chip) -> Chip:
     return Chip(f"{PENCIL} {chip.text}", "amber", "plain" if chip.look == "plain" else "dashed", chip.joins)
 
 
-def _restored(view: View, address: Address) -> Process:
+def restored(view: View, address: Address) -> Process:
+    """A process as its journal would bring it back."""
     process = view.cast.fresh(address)
     for record in view.journal(address):
         process.restore(record)

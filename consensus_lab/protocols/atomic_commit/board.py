@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from consensus_lab.kernel import View
 from consensus_lab.kernel.facts import Arrival, Fact, Wording
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
-from consensus_lab.language.sentences import counted, tr
+from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.atomic_commit.invariants import unwilling_in
 from consensus_lab.protocols.atomic_commit.messages import Begin, Commit
 
@@ -16,15 +16,14 @@ MOST_RECORDS = 2
 
 
 def board(view: View) -> Board:
-    """Records are shown by the names of their classes. Of a server that has changed its mind, the last decision."""
+    """The last records are shown by the names of their classes. Of two decisions of a server, the later."""
     servers, decided = view.cast.addresses, dict(view.decisions)
     cells: dict[tuple[str, int], Chip] = {}
     for me in servers:
         is_willing = me not in unwilling_in(view)
         cells[me, WILLING] = Chip(tr("yes"), "green", "hollow") if is_willing else Chip(tr("no"), "red", "hollow")
         if records := [type(record).__name__ for record in view.journal(me)]:
-            are_few = len(records) <= MOST_RECORDS
-            cells[me, DISK] = Chip(" ".join(records) if are_few else counted(len(records), "record"), "grey")
+            cells[me, DISK] = Chip(" ".join(["…"] * (len(records) > MOST_RECORDS) + records[-MOST_RECORDS:]), "grey")
         if me in decided:
             commits = type(decided[me]) is Commit
             cells[me, OUTCOME] = Chip("commit", "green", "solid") if commits else Chip("abort", "red", "solid")

@@ -1,13 +1,16 @@
-"""The board of any replicated log: what each server has delivered, index by index. It knows nothing of the protocol."""
+"""The board of any replicated log: what each server has delivered and stored. It knows nothing of the protocol."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
+from consensus_lab.kernel.stored import Fields, fields_on_disk, logs_of, parts_of
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.replicated_log.application import commands_in
 from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Unconfirmed
 from consensus_lab.protocols.replicated_log.deliveries import Command, Deliveries, name_of
 from consensus_lab.protocols.replicated_log.messages import Compact, Deliver, Submit
@@ -16,9 +19,14 @@ MOST_INDEXES = 10
 
 
 def board(view: View) -> Board:
-    """A command is solid if its server has delivered it since its last start, and hollow if only before."""
+    """A command is solid if its server has delivered it since its last start, and hollow if only before.
+
+    The row below a server has the entries of its log, whether it has delivered them or not.
+    """
     found, servers = Deliveries(view.decisions), view.cast.servers
-    last = found.conflict.at if found.conflict else max(len(found.firsts), 1)
+    logs = logs_of(view, servers, _left_out)
+    differing, last = logs.differing, max(len(found.firsts), 1, *logs.indexes)
+    last = min(last, found.conflict.at + 1) if found.conflict else last
     indexes = range(max(1, last - MOST_INDEXES + 1), last + 1)
     cells: dict[tuple[str, int], Chip] = {}
     for life in found.lives:
@@ -27,11 +35,31 @@ def board(view: View) -> Board:
             in_snapshot = is_present and index <= life.installed
             snapshot = Chip(tr("snapshot"), "violet", "solid", joins=True)
             cells[life.server, index] = snapshot if in_snapshot else _chip(life.commands[index - 1], is_present)
-    columns = {index: Column(Chip(str(index), "grey")) for index in indexes}
+    disks = {server: tr("{node} disk", node=server) for server in servers}
+    for server, row in disks.items():
+        covered = len(_snapshot_in(fields_on_disk(view, server)))
+        cells |= {(row, index): Chip(tr("snapshot"), "grey", joins=True) for index in indexes if index <= covered}
+        cells |= {(row, index): logs.chip(server, index) for index in logs.of(server) if index in indexes}
+    feet = dict.fromkeys(differing, Chip(tr("differ"), "amber"))
+    columns = {index: Column(Chip(str(index), "grey"), feet.get(index, Chip())) for index in indexes}
     badges = {server: _of_server(view, server) for server in servers}
     badges |= {client: _of_client(found, client) for client in view.cast.clients}
     legend = Chip(tr("delivered"), look="solid"), Chip(tr("delivered before a crash"), look="hollow")
-    return Board(badges, Grid(servers, columns, cells), legend=legend)
+    return Board(badges, Grid(tuple(row for pair in disks.items() for row in pair), columns, cells), legend=legend)
+
+
+def _snapshot_in(state: Fields) -> tuple[Command, ...]:
+    """The commands in a server's snapshot. Outside of its entries, the only bytes that it keeps are such a state."""
+    parts = (part for value in state.values() for part in parts_of(value).values() if type(part) is bytes)
+    return max(map(commands_in, parts), key=len, default=())
+
+
+def _left_out(state: Fields, entries: list[Any]) -> int:
+    """A list begins behind the snapshot, unless it still begins with the snapshot's commands."""
+    commands = _snapshot_in(state)
+    pairs = zip(commands, entries, strict=False)
+    is_whole = len(entries) >= len(commands) and all(command in parts_of(entry).values() for command, entry in pairs)
+    return 0 if is_whole else len(commands)
 
 
 def _chip(command: Command, is_present: bool) -> Chip:

@@ -85,7 +85,7 @@ def test_the_board_shows_what_a_crashed_server_had_delivered_as_hollow() -> None
     stage.take("crash s2")
     grid = board(stage.world).body
     assert isinstance(grid, Grid)
-    cells = {place: (chip.text, chip.look) for place, chip in grid.cells.items()}
+    cells = {place: (chip.text, chip.look) for place, chip in grid.cells.items() if place[0] in ("s1", "s2")}
     assert cells == {("s1", 1): ("a1", "solid"), ("s2", 1): ("a1", "hollow")}
 
 
