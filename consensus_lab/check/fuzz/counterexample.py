@@ -9,20 +9,21 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 
-from consensus_lab.check.fuzz.fault_lines import MARGIN, ReportLine, Weight, within
+from consensus_lab.check.fuzz.deciding import deciding_steps, end_states
+from consensus_lab.check.fuzz.fault_lines import ReportLine, Weight, within
 from consensus_lab.check.fuzz.retelling import Retelling, leads
 from consensus_lab.check.fuzz.stalls import Stall
-from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting, written
+from consensus_lab.check.fuzz.wording import WIDTH, Detail, fitting, written
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, SetTimer
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.line_breaks import lines as broken
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.sim import Deliver, Fire, World, WorldStep
 
-LINES = 40
-MOST_IN_HEADING, MOST_IN_DRAWING, MOST_REPEATS, MOST_WAITING, MOST_STATES = 8, 10, 6, 3, 5
+LINES = 56
+MOST_IN_HEADING, MOST_IN_DRAWING, MOST_REPEATS, MOST_WAITING = 8, 10, 14, 3
+LEAST_OF_THE_RUN, MOST_OF_THE_RUN = 8, 32
 OFTEN = 4
 """What happens so many times while nothing fails is told once, as something that repeats."""
 MOST_NEW = 100
@@ -39,6 +40,7 @@ class Counterexample:
     heading: str
     origin: str
     stall: Stall | None = None
+    turn: int | None = None  # see `deciding.turning_point`
 
     def lines(self, room: int) -> list[str]:
         """The text in at most so many lines."""
@@ -46,18 +48,21 @@ class Counterexample:
         end = self.steps[-1].world if self.steps else start
         heading = _cut([part for line in self.heading.splitlines() for part in _wrapped(line)], MOST_IN_HEADING)
         retelling = Retelling(start, self.steps)
+        caption, deciding = tr("At the end:"), []
         if self.stall is None:
             picture, events = _drawing(end), retelling.lines()
+            deciding = list(deciding_steps(self.steps, self.turn)) if end.violations() else []
         else:
-            whole = self.stall.steps
-            end = whole[-1].world if whole else start
+            if len(whole := self.stall.steps) > len(self.steps):
+                later = f"{(whole[-1].world.now - end.now) / MICROSECOND:.1f}"
+                caption, end = tr("Still waiting, {seconds} s after the trace ends:", seconds=later), whole[-1].world
             picture, events = _waiting(self.stall, start), _way_to(self.stall, retelling)
         top = [*heading, *(fitting([f"  {line}"]) for line in picture), *_wrapped(self.origin)]
-        room -= len(top)
-        states = _states(end)
-        if sum(line.weight <= Weight.KEY for line in events) + len(states) > room:
-            states = []
-        return [*top, *within(events, room - len(states)), *states]
+        states = end_states(end)
+        bottom = [*deciding, *([caption, *states] if states else [])]
+        if room - len(top) - len(bottom) < min(len(events), LEAST_OF_THE_RUN):
+            bottom = []
+        return [*top, *within(events, min(room - len(top) - len(bottom), MOST_OF_THE_RUN)), *bottom]
 
 
 def in_few_lines(story: Story) -> str:
@@ -97,34 +102,17 @@ def _last(texts: list[str], most: int) -> list[str]:
     return texts if len(texts) <= most else ["…", *texts[-most:]]
 
 
-def _states(world: World) -> list[str]:
-    """Each server at the end: its key fields, and as many as fit of those in which the servers differ."""
-    servers, service = world.cast.servers, world.cast.service
-    if len(servers) > MOST_STATES:
-        return []
-    up = {me: world.processes[me] for me in servers if world.machines[me].up}
-    facts = {me: facts_of(process, every=True) for me, process in up.items()}
-    rows, margin = [], max(MARGIN - 1, *(columns(me) + 2 for me in servers))
-    for me in servers:
-        shown = [] if me in up else [tr("down")]
-        for name, value in facts.get(me, {}).items():
-            differs = any(other.get(name) != value for other in facts.values())
-            text = f"{name}={written(value, service, Detail.VALUES)}"
-            fits = columns(", ".join([*shown, text])) < WIDTH - margin
-            if fits and (name in up[me].key_fields or (value and (differs or not up[me].key_fields))):
-                shown.append(text)
-        rows += [fitting([f"{me:>{margin}} {', '.join(shown)}"])] if shown else []
-    return [tr("At the end:"), *rows] if rows else []
-
-
 # -- a stall ----------------------------------------------------------------------------------------------------------
 
 
 def _kind(step: WorldStep) -> Hashable:
     """What two steps have in common if one repeats the other."""
+    return step.choice.verb, step.choice.actor, type(_cause(step)), frozenset(map(type, step.asked))
+
+
+def _cause(step: WorldStep) -> object:
     choice = step.choice
-    cause = getattr(choice, "message", getattr(choice, "timer", getattr(choice, "request", None)))
-    return choice.verb, choice.actor, type(cause), frozenset(map(type, step.asked))
+    return getattr(choice, "message", getattr(choice, "timer", getattr(choice, "request", None)))
 
 
 def _repeating(steps: Sequence[WorldStep]) -> set[Hashable]:
@@ -223,9 +211,9 @@ def _repeats(steps: Sequence[WorldStep], cast: Cast) -> list[str]:
             groups.setdefault((Fire, type(step.choice.timer)), []).append(step)
     late = {id(step) for step in steps[len(steps) // 2 :]}
     often = [group for group in groups.values() if len(group) >= OFTEN and id(group[-1]) in late]
-    most = sorted(often, key=len, reverse=True)[:MOST_REPEATS]
-    shown = [group for group in often if any(group is each for each in most)]
-    return [fitting((_repeated(group, cast, detail) for detail in Detail), WIDTH - 2) for group in shown]
+    told = [fitting((_repeated(group, cast, detail) for detail in Detail), WIDTH - 2) for group in often]
+    others = [type(_cause(group[0])).__name__ for group in often[MOST_REPEATS:]]
+    return told[:MOST_REPEATS] + (broken(tr("Also: {kinds}", kinds=_listed(others)), WIDTH - 2) if others else [])
 
 
 def _repeated(group: list[WorldStep], cast: Cast, detail: Detail) -> str:

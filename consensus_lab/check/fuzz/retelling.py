@@ -38,8 +38,8 @@ DETAILS = (
 """How the cause of a step and its deeds are written: the first pair that fits."""
 MOST_FIELDS = 5
 """Of the fields that a restart has changed."""
-WITH_VALUES = 5
-"""So many of DETAILS still show the values of the deeds. Rather than go on, a line leaves out its last fields."""
+WITH_VALUES = 4
+"""So many of DETAILS still show the values of cause and deeds. Rather than go on, a line leaves out its last fields."""
 MOST_HOPS = 4
 """Of the messages that lead to a client's last answer: a request, a round among the servers, and the reply."""
 
@@ -102,7 +102,8 @@ class Retelling(FaultLines):
         if self.service is not None and (weight is Weight.PASSES_ON or is_queued):
             return None
         ways = [(*pair, None) for pair in DETAILS[:WITH_VALUES]]
-        fewer = [(Detail.KIND, Detail.VALUES, most) for most in range(MOST_FIELDS - 1, 0, -1)]
+        least = 0 if any(isinstance(effect, Decide) for effect in step.asked) else 1
+        fewer = [(Detail.FLAT, Detail.VALUES, most) for most in reversed(range(least, MOST_FIELDS))]
         texts = (self._told(place, *way) for way in [*ways, *fewer, *((*pair, 1) for pair in DETAILS[WITH_VALUES:])])
         return ReportLine(place, weight, fitting(texts, WIDTH - MARGIN), need=self._need(place))
 

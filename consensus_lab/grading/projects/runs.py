@@ -41,7 +41,7 @@ from consensus_lab.sim.trace_files import command, not_kept
 
 OTHER_SEEDS = "CONSENSUS_LAB_STAGE_SEED"
 """With a number in this variable of the environment, every stage plays other seeds."""
-LINES, MOST_PRINTED = 38, 8
+LINES, MOST_PRINTED = 54, 8
 FLOOD_SEEN, FLOOD_KEPT = 1_000, 100
 """The last events of a run without end, which show what it consists of; and how many of them its trace gets."""
 FLOODS = (

@@ -104,7 +104,7 @@ def failed(cast: Cast, faults: list[str]) -> tuple[Campaign, Failure]:
 
 def read(finding: Finding) -> str:
     report = finding.report()
-    assert len(report.splitlines()) <= 40
+    assert len(report.splitlines()) <= 56
     assert max(map(columns, report.splitlines())) <= 100
     assert report.splitlines()[-1].startswith("Look at it: consensus-lab play ")
     return report

@@ -56,7 +56,7 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, warm, t
     report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True, start=warm)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert "Error" not in message
-    assert len(message.splitlines()) <= 40
+    assert len(message.splitlines()) <= 56
     record, cast = load_trace(Path(words_of(command_in(message))[1]))
     played = replay(record, cast)
     assert (played.diverged, played.changed) == (None, None)

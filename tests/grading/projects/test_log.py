@@ -55,7 +55,7 @@ def refute(bug: Answer, warm, folder: Path) -> None:
     report = grade(hand_in(LOG, bug, folder), only=bug.stage, briefly=True, start=warm)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert "Error" not in message
-    assert len(message.splitlines()) <= 40
+    assert len(message.splitlines()) <= 56
     if bug.stage != "Costs":  # its figures need no run
         record, cast = load_trace(Path(words_of(command_in(message))[1]))
         played = replay(record, cast)

@@ -106,7 +106,7 @@ def test_a_message_that_would_never_reach_the_log_is_named(warm, tmp_path: Path)
 def refute(bug: Answer, warm, folder: Path) -> None:
     report = grade(hand_in(STORE, bug, folder), only=bug.stage, briefly=True, start=warm)
     (message,) = (result.message for result in report.results if result.status == "fail")
-    assert len(message.splitlines()) <= 40
+    assert len(message.splitlines()) <= 56
     if bug.name == "ReadsThroughTheLog":
         assert message.startswith("3 servers force 60 records for 20 reads")
     else:

@@ -1,0 +1,102 @@
+"""A report shows the state that decided: fields with zeros, the wrong step's message, and the turning point."""
+
+from dataclasses import dataclass, make_dataclass
+
+import pytest
+
+from consensus_lab.check.fuzz.counterexample import Counterexample
+from consensus_lab.check.fuzz.deciding import end_states, turning_point
+from consensus_lab.check.fuzz.stalls import Stall
+from consensus_lab.kernel import Cast, Invariant, Process, Recovered, Start, message, upon
+from consensus_lab.sim import Crash, Deliver, Recover, Sync, World
+from consensus_lab.sim.pickers import Seeded, play
+
+
+@message
+class Count:
+    left: int
+    total: int
+
+
+@dataclass
+class Forgetful(Process):
+    """It counts down with its peer, and then announces a number that it has never saved."""
+
+    number: int = 0
+    unused: int = 0
+
+    @upon(Start)
+    def start(self, _, ctx):
+        self.number = 7
+        if ctx.me == "a":
+            ctx.send("b", Count(3, 3))
+
+    @upon(Recovered)
+    def resume(self, _, ctx):
+        pass
+
+    @upon(Count)
+    def count(self, count, ctx):
+        if count.left:
+            ctx.reply(Count(count.left - 1, count.total))
+        else:
+            ctx.force(count)
+            ctx.decide(self.number)
+
+
+SEVEN = Invariant("SEVEN", "all decide 7", lambda view: "not 7" if any(v != 7 for _, v in view.decisions) else None)
+CAST = Cast("forgetful", {"a": Forgetful(), "b": Forgetful()}, invariants=(SEVEN,))
+
+
+def run_with_a_restart(after):
+    choices = [*(Deliver(*("ab" if left % 2 else "ba"), Count(left, 3)) for left in (3, 2, 1, 0)), Sync("a")]
+    choices[after:after] = Crash("a"), Recover("a")
+    world, steps = World.of(CAST), []
+    for choice in choices:
+        steps.append(world.step(choice))
+        world = steps[-1].world
+    return steps
+
+
+@pytest.mark.parametrize("after", [0, 2])
+def test_the_turning_point_is_the_crash_and_not_the_later_decision(after):
+    assert turning_point(World.of(CAST), run_with_a_restart(after), SEVEN) == after + 1
+
+
+def test_a_run_that_fails_without_any_fault_has_no_turning_point():
+    silent = Invariant("SILENT", "nobody decides", lambda view: "one did" if view.decisions else None)
+    assert turning_point(World.of(CAST), run_with_a_restart(2), silent) is None
+
+
+def test_the_report_names_the_rule_whose_decision_waited_for_the_disk_and_keeps_zeros():
+    assert Counterexample(CAST, run_with_a_restart(2), "", "", turn=3).lines(50)[-6:] == [
+        "In step 3, a crashes.",
+        "In step 6, a runs count on Count(left=0, total=3) from b.",
+        "At the end:",
+        "  all unused=0",
+        "    a number=0",
+        "    b number=7",
+    ]
+
+
+def test_a_server_that_is_down_shows_nothing_that_it_had_only_in_memory():
+    assert end_states(World.of(CAST).take(Crash("a"))) == ["    a down", "    b number=7, unused=0"]
+
+
+def test_a_stall_names_every_kind_of_message_that_repeats():
+    kinds = [make_dataclass(f"Kind{letter}", [], frozen=True) for letter in "ABCDEFGHIJKLMNOPQ"]
+
+    @dataclass
+    class Chatter(Process):
+        @upon(Start)
+        def start(self, _, ctx):
+            for kind in kinds:
+                ctx.send(ctx.me, kind())
+
+        def receive(self, heard, ctx):
+            return super().receive(heard, ctx) if isinstance(heard, Start) else ctx.reply(heard) or True
+
+    cast = Cast("chatter", {"a": Chatter()})
+    steps = list(play(World.of(cast), Seeded(1), steps=300))
+    report = "\n".join(Counterexample(cast, steps[:5], "", "", Stall(steps, 0, None, ())).lines(55))
+    assert [kind.__name__ for kind in kinds if kind.__name__ not in report] == []
