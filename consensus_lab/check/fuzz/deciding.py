@@ -81,12 +81,13 @@ def _origin(steps: Sequence[WorldStep], place: int) -> int:
     """A disk only frees what a rule has asked for earlier, and a client only reports what a server has sent."""
     step = steps[place]
     freed = [effect for effect in step.freed if isinstance(effect, Decide)] or step.freed
-    is_reply = isinstance(step.choice, Deliver) and step.choice.to in step.world.cast.clients
-    reply = getattr(step.choice, "message", None) if is_reply else None
     for earlier in reversed(range(place)):
+        me = str(steps[earlier].choice.actor)
         for effect in steps[earlier].asked:
-            if any(effect is each for each in freed) or (isinstance(effect, Send) and effect.message is reply):
+            if any(effect is each for each in freed):
                 return earlier
+            if isinstance(effect, Send) and step.choice == Deliver(me, effect.to, effect.message):
+                return earlier if effect.to in step.world.cast.clients else place
     return place
 
 
