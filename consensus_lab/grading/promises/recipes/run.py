@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field, replace
 from enum import Enum
+from functools import partial
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.promises import trial
@@ -123,6 +124,7 @@ class Run:
         self.news: list[Change | Call] = []  # writes, and calls that have ended, until the promise has judged them
         self.log: list[tuple[Step | None, str, Any]] = []  # None: a command
         self.clauses: list[str] = []  # the case, in clauses
+        self._overtaker = ""
         self.is_fresh = False  # whether a call that begins now gets a new object of the recipe
         self._names: dict[str, str] = {}  # what clients are called from their first call on
         self._timers: dict[str, deque[Any]] = {name: deque() for name in names}
@@ -290,10 +292,13 @@ class Run:
         return tr("{what} while it waits", what=fault)
 
     def _say(self, clause: str) -> None:
-        """Add to the case, with the request that it overtakes."""
+        """Add to the case, with the request that it overtakes. Of several that overtake the same, the last says so."""
         for client in self.clients:
             if clause and (method := self._named(self.next_request(client))):
-                clause = tr("{what} before {client}'s {request} arrives", what=clause, client=client, request=method)
+                overtakes = partial(tr, "{what} before {client}'s {request} arrives", client=client, request=method)
+                if clause != self._overtaker and self.clauses[-1:] == [overtakes(what=self._overtaker)]:
+                    self.clauses[-1] = self._overtaker
+                self._overtaker, clause = clause, overtakes(what=clause)
                 break
         self.clauses += [clause] if clause else []
 
