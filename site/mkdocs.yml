@@ -103,6 +103,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - ZAB, Multi-Paxos and Raft: side-by-side.md
           - Consistency models: consistency.md
       - Projects:
+          - Finding a bug: finding-a-bug.md
           - LESSONS
   - Use ZooKeeper:
       - Overview: using-zookeeper.md

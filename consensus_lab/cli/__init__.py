@@ -107,6 +107,7 @@ class LazyGroup(click.Group):
 
     def invoke(self, ctx: click.Context) -> object:
         ctx.meta[BEGUN] = time.monotonic()
+        hash_as_the_grader()
         print_plainer_signs()
         choose()
         try:
@@ -135,6 +136,18 @@ class LazyGroup(click.Group):
         finally:
             if sys.stdout is not None:  # None if standard output was closed before the start
                 sys.stdout.flush()
+
+
+def hash_as_the_grader() -> None:
+    """Start ``grade --again`` anew with the grader's order of sets, or a rule that loops over one would play another
+    case. This comes before the command's imports, which take most of its time.
+    """
+    words = {word.partition("=")[0] for word in sys.argv[1:]}
+    if "grade" in words and words & {"--again", "--debug", "--step"} and os.environ.get("PYTHONHASHSEED") != "0":
+        import subprocess
+
+        os.environ["PYTHONHASHSEED"], command = "0", [sys.executable, "-P", "-m", "consensus_lab", *sys.argv[1:]]
+        sys.exit(subprocess.call(command) if os.name == "nt" else os.execv(sys.executable, command))
 
 
 def discard_output() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import textwrap
 from collections.abc import Iterator
@@ -44,6 +45,8 @@ VERDICTS = {
     ),  # an extra stage that does not pass. Nobody can tell whether it was begun
 }
 MOST_PRINTED = 10
+UNSAFE = re.compile(r"(?!ANSWERED)\w+ ?[(（]", re.ASCII)
+"""How the report of a violated invariant begins. A stage that is not begun may stall, but breaks no invariant."""
 
 
 def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
@@ -101,7 +104,8 @@ def verdict(results: tuple[Result, ...]) -> str:
 def verdict_line(number: int, results: tuple[Result, ...]) -> str:
     """The result of an exercise, its points and its title."""
     found = verdict(results)
-    sign, word, colour = VERDICTS["still open" if found == "fail" and results[0].extra else found]
+    is_open = found == "fail" and results[0].extra and not any(UNSAFE.match(each.message) for each in results)
+    sign, word, colour = VERDICTS["still open" if is_open else found]
     earned, points = sum(result.earned for result in results), sum(result.points for result in results)
     styled = click.style(f"{sign} {padded(tr(word), 10)}", fg=colour, bold=True)
     name = tr("{name} (extra)", name=results[0].exercise) if results[0].extra else results[0].exercise

@@ -46,15 +46,16 @@ def short_failure(result: Result, width: int, height: int) -> list[str]:
 
 
 def _part_of(details: list[str], width: int, room: int) -> list[str]:
-    """The first rows. If the last step of a run is not among them: as many whole lines as fit, up to that step."""
+    """The first rows. A run loses its first steps instead: its end and the states after it have decided."""
     more = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
     lines = [rows_of([INDENT + line], width) for line in details]
     run = lines[: max((at + 1 for at, line in enumerate(details) if STEP.match(line)), default=0)]
-    if sum(map(len, run)) < room:
-        return [*[row for rows in lines for row in rows][: room - 1], more]
-    while sum(map(len, run)) >= room:
+    after = [row for rows in lines[len(run) :] for row in rows]
+    if not run:
+        return [*after[: room - 1], more]
+    while len(run) > 1 and sum(map(len, run)) + len(after) >= room:
         del run[0]
-    return [more, *(row for rows in run for row in rows)]
+    return [more, *(row for rows in run for row in rows), *after][:room]
 
 
 def debug_case(file: Path, number: int) -> None:

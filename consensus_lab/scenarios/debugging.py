@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, redirect_stdout
 from types import FrameType
 from typing import Any, TextIO, TypeVar
@@ -38,9 +38,14 @@ def unnoticed() -> Iterator[None]:
         Printed.echo = echo
 
 
-def debugged(play: Callable[[], T], is_own: Callable[[str], bool] | None = None, step: int | None = None) -> T:
+def debugged(
+    play: Callable[[], T],
+    is_own: Callable[[str], bool] | None = None,
+    step: int | None = None,
+    nodes: Container[str] = (),
+) -> T:
     """Play a run in which `breakpoint()` works. With `is_own`, which knows the user's files, also stop where their code
-    is last called: in the whole run, or up to this `step`.
+    is last called: in the whole run, or up to this `step`; at one of the `nodes`, if possible.
 
     That a call is the last shows only afterwards. So the run is first played unnoticed, and its calls are counted.
     """
@@ -50,15 +55,15 @@ def debugged(play: Callable[[], T], is_own: Callable[[str], bool] | None = None,
         with breakpoints(lambda frame: _stop(frame, terminal)):
             if is_own is None:
                 return play()
-            calls: list[tuple[bool, int]] = []
+            calls: list[tuple[str, int]] = []
             with unnoticed():
-                _watched(play, is_own, lambda frame: calls.append((bool(node_of(frame)), _step_of(frame)[0])))
-            fitting = [(in_rule, at) for at, (in_rule, number) in enumerate(calls) if step is None or number <= step]
+                _watched(play, is_own, lambda frame: calls.append((node_of(frame), _step_of(frame)[0])))
+            fitting = [(me in nodes, bool(me), at) for at, (me, now) in enumerate(calls) if step is None or now <= step]
             if not fitting:
                 print(tr("Your code is not called up to there, so the debugger has no place to stop."))
                 return play()
-            left = iter(range(max(fitting)[1]))  # a call by an invariant counts only if there is none in a rule
-            return _watched(play, is_own, lambda frame: next(left, None) is None and _stop(frame, terminal, True))
+            left = iter(range(max(fitting)[-1], 0, -1))  # an invariant's call counts only if no rule has one
+            return _watched(play, is_own, lambda frame: None if next(left, 0) else _stop(frame, terminal, True))
     finally:
         time_limit.in_debugger, Printed.echo = False, None
 
@@ -97,13 +102,17 @@ def _stop(frame: FrameType, terminal: TextIO, is_last: bool = False) -> None:
         return
     import pdb
 
+    has_quit: list[bool] = []
+
     class Debugger(pdb.Pdb):
         def interaction(self, *where: Any) -> None:
             with redirect_stdout(terminal):
                 super().interaction(*where)
+            if has_quit:
+                raise KeyboardInterrupt  # BdbQuit would be reported as a mistake of the rule
 
         def set_quit(self) -> None:
-            raise KeyboardInterrupt  # BdbQuit would be reported as a mistake of the rule
+            has_quit.append(True)  # pdb's loop would catch an exception here, and prompt again
 
     with redirect_stdout(terminal):
         print(tr("p NAME shows a value, n runs a line, ll lists the rule, c continues, q quits."))

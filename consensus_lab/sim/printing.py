@@ -11,7 +11,8 @@ from contextlib import redirect_stdout, suppress
 from types import FrameType
 from typing import ClassVar, TextIO
 
-from consensus_lab.kernel import Context, Node
+from consensus_lab.kernel import Node
+from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
 
@@ -64,11 +65,14 @@ class Printed(io.TextIOBase):
 
 def node_of(frame: FrameType) -> str:
     """The node in whose step this frame runs. The stack is asked, so that a step that prints nothing pays nothing."""
+    outermost = ""  # the adversary of recipes has clients with a name, but no `Node`
     for each, _ in traceback.walk_stack(frame):
-        for name in {"self", "ctx"}.intersection(each.f_code.co_varnames):
-            if isinstance(found := each.f_locals.get(name), Node | Context) and found.me:
-                return found.me
-    return ""
+        owner = each.f_locals.get("self") if "self" in each.f_code.co_varnames else None
+        if isinstance(owner, Node):
+            return owner.me
+        if not is_users_file(each.f_code.co_filename) and isinstance(me := getattr(owner, "me", None), str):
+            outermost = me
+    return outermost
 
 
 def printed_in(before: World, step: WorldStep) -> list[str]:

@@ -122,7 +122,7 @@ def test_of_a_told_run_that_lacks_room_the_end_is_shown():
     (result,) = failed(["The run of seed 60:", *steps, "  30. ✗ s4 crashes", *states, RUN[-1]]).results
     rows = [unstyle(row).strip() for row in short_failure(result, 80, 12)]
     assert len(rows) == 12
-    assert rows[-3:] == ["29. s1 takes step 29", "30. ✗ s4 crashes", "Press o to watch this run."]
+    assert rows[-8:] == ["30. ✗ s4 crashes", *map(str.strip, states), "Press o to watch this run."]
     assert "... 'consensus-lab grade' shows the rest." in rows
 
 

@@ -38,10 +38,10 @@ def case_of(failure: Refuted, trace: str) -> Case | None:
             return partial(recorded_run, cast, trace)
         case (Cast() as cast, beats, seed):
             return partial(scripted_run, cast, beats, seed)
-        case object(promise=promise, moves=moves) as lost:
-            return partial(game, lost.kind, promise, moves)
-        case object(played=(promise, values)) as trial:
-            return partial(rule_case, trial.kind, trial.rule, partial(promise, **values), trial.drawn, trial.picked)
+        case object(kind=kind, promise=promise, moves=moves):
+            return partial(game, kind, promise, moves)
+        case object(kind=kind, rule=rule, played=(promise, values), drawn=drawn, picked=picked):
+            return partial(rule_case, kind, rule, partial(promise, **values), drawn, picked)
     return None
 
 
@@ -81,9 +81,9 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
             super().given(case, **values)
             sentences.append(tr(case, **values))
 
-        def step(self, step: str, /, **values: object) -> None:
+        def step(self, step: object, /, **values: object) -> None:
             super().step(step, **values)
-            sentences.append(tr(step, **values))
+            sentences.append(tr(str(step), **values))
 
         def show(self, story: object) -> None:
             """To make its trace would run the rule again."""

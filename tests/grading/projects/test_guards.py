@@ -198,7 +198,7 @@ def test_a_clock_that_is_read_only_after_a_crash_costs_only_the_runs_with_crashe
 
 def test_a_failing_run_shows_what_its_rules_printed(judge):
     message = judge(voting("print('heard', ctx.sender); ctx.decide(Abort())"))
-    assert re.search(r"It printed:\n +\d+  heard s[23]\n", message)
+    assert re.search(r"It printed:\n +\d+  s1: heard s[23]\n", message)
 
 
 @pytest.mark.parametrize(("use", "is_refused"), [("return DONE", True), ("print(DONE)", False)])

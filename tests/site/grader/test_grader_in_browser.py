@@ -126,6 +126,12 @@ while limits.processor_time() < 6:
 # -- what the page gets ----------------------------------------------------------------------------------------------
 
 
+def test_a_breakpoint_is_skipped_with_advice_that_fits_a_page(tab):
+    verdict = tab.at(PING.name).grade(sending("breakpoint()\n1 / 0"), **FIRST)
+    assert "this page has no debugger" in verdict["printed"]
+    assert "--again" not in str(verdict)
+
+
 def test_a_failure_has_its_line_and_prints_and_no_command(tab):
     failure = tab.at(PING.name).grade(sending("print('<b>hello')\n1 / 0"), **FIRST)["failures"][0]
     assert (failure["file"], failure["line"]) == ("exercise.py", LINE + 1)

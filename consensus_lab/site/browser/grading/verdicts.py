@@ -47,7 +47,7 @@ def verdict(book: Workbook, records: list[Json], depth: int, **options: Any) -> 
         "offered": events.offered,
         "tests": tests,
         "survived": book.survived(report),
-        "printed": next((result.printed for result in report.results if result.printed), ""),
+        "printed": "\n".join([*report.warnings, *[result.printed for result in report.results if result.printed][:1]]),
     }
 
 

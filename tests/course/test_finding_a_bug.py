@@ -1,0 +1,112 @@
+"""The chapter "Finding a bug" on its own mistake, and its loop on each kind of case."""
+
+import pickle
+import re
+import subprocess
+import sys
+import textwrap
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.again.stored import store, stored
+from consensus_lab.grading.exercise_checks import Refuted, script, storm
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.printing import Printed, printed_lines
+from consensus_lab.grading.workbook import start
+from consensus_lab.protocols.atomic_commit import cast
+from consensus_lab.scenarios.user_modules import load_module
+
+PAGE = Path(__file__).parents[2] / "site/pages/finding-a-bug.md"
+TIMER = "Question())\n            ctx.set_timer(Overdue(), WAIT_FOR_ANSWER)"
+FIRST = "        if self.prepared:\n"
+
+
+def lab(*words, typed=""):
+    command = [sys.executable, "-m", "consensus_lab", *map(str, words)]
+    done = subprocess.run(command, input=typed, capture_output=True, encoding="utf-8", timeout=60, check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+def begun(name, folder):
+    lesson = find_lesson(name)
+    return start(lesson, folder / lesson.name).exercise, lesson.read("solution.py")
+
+
+def with_line(text, line):
+    return text.replace(FIRST, f"        {line}\n{FIRST}")
+
+
+def assert_shows(block, output):
+    assert re.search(".*".join(re.escape(" ".join(p.split())) for p in block.split("...")), " ".join(output.split()))
+
+
+@pytest.mark.long
+def test_the_chapter_shows_what_the_commands_print(tmp_path):
+    rule, first, _, again, debugger, fixed, _ = re.findall(r"```\w+\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
+    file, right = begun("20_commit", tmp_path)
+    wrong = right.replace(TIMER, "Question())")
+    assert textwrap.indent(rule, "    ") in wrong
+    file.write_text(with_line(wrong, "breakpoint()"))
+    _, report = lab("grade", file, 2)
+    assert_shows(first + "... 2 --again ... Grading skips the breakpoint", report)
+    (trace,) = file.parent.glob("*/Loss*.trace")
+    code, output = lab("grade", file, 2, "--again", typed="p 42 + __import__('sys').flags.hash_randomization\nq\n")
+    assert (code, "(Pdb) 42" in output, "BdbQuit" in output) == (130, True, False)
+
+    file.write_text(with_line(wrong, 'print("prepared:", self.prepared)\n        ctx.note("late; very")'))
+    for code, output in (lab("grade", file, 2, "--again"), lab("replay", trace)):
+        assert (code, "differently" in output) == (1, False)
+        assert_shows(again + "... still fails: ANSWERED", output.replace("note late; very; ", ""))
+    _, output = lab("grade", file, 2, "--debug", typed="p self.me, self.verdict\n")
+    assert_shows(debugger.replace("p self.me, self.verdict", ""), output)
+
+    file.write_text(with_line(wrong, "ctx.cancel_timer(Overdue())"))
+    assert_shows("goes differently ... still fails", lab("replay", trace)[1])
+    file.write_text(wrong.replace("ctx.reply(Yes())", "pass"))
+    assert lab("replay", trace)[0] == 3
+    file.write_text(right)
+    for code, output in (lab("grade", file, 2, "--again"), lab("replay", trace)):
+        assert code == 0
+        assert_shows(fixed, output)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("lesson", "number", "rule"),
+    [("03_paxos", 4, "choose_value"), ("07_znodes", 4, "add"), ("20_commit", 1, "count")],
+)
+def test_a_stored_case_stops_in_the_faulty_rule_and_passes_after_the_fix(tmp_path, lesson, number, rule):
+    file, right = begun(lesson, tmp_path)
+    file.write_text(re.sub(rf"(def {rule}\(.*\n)", r"\1        print('here'); 1 / 0\n", right))
+    code, output = lab("grade", file, number, "--debug", typed="c\n")
+    assert code == 1
+    assert_shows(f"){rule}() ... (Pdb) ... 1: here ... still fails ... ZeroDivisionError", output)
+    (case,) = file.parent.glob("*/*.case")
+    assert stored(case, file).case
+    assert stored(case, tmp_path / "another.py") is None
+    file.write_text(right)
+    assert lab("grade", file, number, "--again")[0] == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("judge", [storm, lambda played: script(played, "run for 9 s")], ids=["storm", "script"])
+def test_a_storm_and_a_script_leave_their_case(tmp_path, monkeypatch, judge):
+    monkeypatch.chdir(tmp_path)
+    file, right = begun("20_commit", tmp_path)
+    file.write_text(right.replace("ctx.decide(verdict)", "ctx.decide(Abort()); ctx.decide(Commit())"))
+    with pytest.raises(Refuted) as failure:
+        judge(cast(server=load_module(file).Server))
+    store(tmp_path / "a.case", file, "test", sys.modules[__name__], failure.value)
+    case = stored(tmp_path / "a.case", file).case
+    assert "ATOMIC" in pickle.loads(case)().verdict.sentence
+    file.write_text(right)
+    assert "no longer fails" in pickle.loads(case)().verdict.sentence
+
+
+def test_what_a_report_leaves_out_is_counted():
+    with Printed(lambda: 7) as printed:
+        print("line\n" * 2_001, end="")
+    _, before, last, after = printed_lines(printed.text, 2)
+    assert_shows("1999 lines before ... --again", before)
+    assert (last, "5 more characters" in after) == ("   7  line", True)
