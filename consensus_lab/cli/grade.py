@@ -103,7 +103,6 @@ def command(
 
     Exit code 0: all exercises passed. 1: an exercise fails or is not begun. 2: there is no such lesson. 3: some
     exercises could not be graded.
-
     An exercise that a folder of an earlier version does not have earns no points, and fails only with --strict.
     """
     book = open_workbook(lesson)
@@ -111,13 +110,12 @@ def command(
     if loop["again"] or loop["debug"] or loop["step"] is not None:
         again(book, only or book.next.name, loop["debug"], loop["step"], every)
     counts = any(form in STRICT for form, _ in reports) if strict is None else strict
+    limits: dict[str, Any] = {"only": only, "patience": timeout, "memory": memory}
     try:
         if own_tests is not None:
-            report = grade_own_tests(book.lesson, own_tests, only=only, patience=timeout, memory=memory)
+            report = grade_own_tests(book.lesson, own_tests, **limits)
         else:
-            report = grade(
-                book, patience=timeout, coverage=coverage, only=only, tests=tests, memory=memory, strict=counts
-            )
+            report = grade(book, coverage=coverage, tests=tests, strict=counts, **limits)
     except GraderFailed as error:
         fail(str(error), ExitCode.INCONCLUSIVE)
     not_kept = "" if own_tests else book.remember_report(report)

@@ -120,8 +120,8 @@ def test_of_a_told_run_that_lacks_room_the_end_is_shown():
     steps = [f"{number:>4}. s1 takes step {number}" for number in range(1, 30)]
     states = ["At the end:", *(f"   s{number} state=Commit" for number in range(1, 6))]
     (result,) = failed(["The run of seed 60:", *steps, "  30. ✗ s4 crashes", *states, RUN[-1]]).results
-    rows = [unstyle(row).strip() for row in short_failure(result, 80, 12)]
-    assert len(rows) == 12
+    rows = [unstyle(row).strip() for row in short_failure(result, 80, 16)]
+    assert len(rows) == 16
     assert rows[-8:] == ["30. ✗ s4 crashes", *map(str.strip, states), "Press o to watch this run."]
     assert "... 'consensus-lab grade' shows the rest." in rows
 
