@@ -43,6 +43,7 @@ def _tree(old: Tree, new: Tree) -> Tree:
         for watch in old.watches
         if watch not in new.watches and watch.path in items and _has_changed(old, new, watch.path)
         if not any(item.chip.text.startswith(PENCIL) for item in items.values())  # then its event waits for the disk
+        if new.notified is None or new.notified.get(watch.node, 0) > (old.notified or {}).get(watch.node, 0)
     )
     return Tree(items, (*new.watches, *fired))
 

@@ -139,7 +139,7 @@ def lost_with_connection(before: World, step: WorldStep) -> Iterator[Arrow]:
     if isinstance(step.choice, Reset):
         ends = step.choice.sender, step.choice.to
         for sender, to in (ends, ends[::-1]):
-            if lost := next(before.network.on((sender, to)), None):
+            if (lost := next(before.network.on((sender, to)), None)) and not isinstance(lost.message, Disconnected):
                 yield _arrow(sender, to, lost.message, "lost")
 
 

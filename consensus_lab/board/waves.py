@@ -196,7 +196,8 @@ def _changes(before: World, step: WorldStep) -> bool:
     if not all(isinstance(effect, Send | SetTimer | CancelTimer | Note) for effect in step.asked):
         return True
     old, new = (world.processes[step.choice.actor] for world in (before, step.world))
-    return vars(old) != vars(new) and _shown_by(old, old.key_fields) != _shown_by(new, new.key_fields)
+    names = (*new.key_fields, *getattr(new, "board_fields", ()))
+    return vars(old) != vars(new) and _shown_by(old, names) != _shown_by(new, names)
 
 
 def _shown_by(process: Process, names: tuple[str, ...]) -> list[Any]:

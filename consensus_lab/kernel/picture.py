@@ -105,6 +105,7 @@ class Tree(NamedTuple):
 
     items: Mapping[Path, Item]
     watches: tuple[Watch, ...] = ()
+    notified: Mapping[Address, int] | None = None  # if given: the events so far. A watch fires only if one is added
 
 
 class Field(NamedTuple):

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from consensus_lab.kernel import CLIENT, Address, Context, SetTimer
+from consensus_lab.kernel import CLIENT, Address, CancelTimer, Context, SetTimer
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim.choice import Choice
@@ -185,7 +185,9 @@ class StartHeartbeats(Choice):
                 switch_on(node.process, ctx)
                 draft.change(me, node=node)
             for effect in ctx.effects:
-                if isinstance(effect, SetTimer) and not machine.armed(effect.timer):
+                if isinstance(effect, CancelTimer):
+                    draft.disarm(me, effect.timer)
+                elif isinstance(effect, SetTimer) and not draft.machines[me].armed(effect.timer):
                     draft.arm(me, effect.timer, effect.low, effect.high)
         draft.cast = replace(draft.cast, processes=fresh, heartbeats=None)
 

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.free.boards import free_board
+from consensus_lab.sim.reading import read_choice
 from consensus_lab.tui.board.menus import losses
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.what_if import what_if
@@ -78,7 +79,9 @@ def test_chinese_has_no_space_after_the_coordinator():
 
 
 def test_a_run_without_clocks_says_why_a_healthy_session_expires():
-    before, *_, after = scenes(free("zookeeper:lock", "fire zk Expire(1)", bare="yes"))
+    deck = free("zookeeper:lock", bare="yes")
+    deck.extend([deck.start.step(read_choice("fire zk Expire(1)", deck.start))])
+    before, *_, after = scenes(deck)
     assert "no clocks" not in before.board.note.text
     assert "no clocks" in after.board.note.text
 

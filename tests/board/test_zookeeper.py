@@ -6,7 +6,6 @@ import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
-from consensus_lab.kernel.picture import Tree
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.client.send_thread import SendThread
@@ -91,7 +90,7 @@ def test_a_lost_connection_fails_the_pending_call_and_keeps_the_next_outgoing():
 def test_a_write_that_waits_in_sync_is_not_in_the_tree():
     board = decisive("processors")
     assert (row(board, "Sync"), row(board, "Final")) == (["waits", "waits", "in line"], ["not found"])
-    assert after("processors", 8, "tree").body == Tree({})
+    assert after("processors", 8, "tree").body.items == {}
     assert row(after("processors", 15, "processors"), "Final") == ["answered", "refused", "not found", "answered"]
 
 

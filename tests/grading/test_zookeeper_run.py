@@ -62,7 +62,7 @@ def test_a_refusal_has_its_reason_also_in_a_transaction():
     lines = told_story("submit c1 Create('/a')", "submit c1 Multi((Delete('/a', version=7),))", "run for 0.1 s")
     assert lines[:2] == [
         "c1's create on /a is refused, because the node exists already",
-        "c1's transaction on /a is refused, because the version has changed",
+        "c1's transaction on /a is refused, because the version does not match",
     ]
 
 

@@ -17,7 +17,7 @@ from consensus_lab.protocols.election.elector import FINALIZE_WAIT
 from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote
 from consensus_lab.protocols.election.sentences import WORDING, phase, say
 
-__all__ = ["WORDING", "board", "phase", "role", "say"]
+__all__ = ["WORDING", "board", "following", "phase", "role", "say"]
 
 GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID, VOTE, COUNT, ROUND = range(9)
 
@@ -90,7 +90,8 @@ def _voting(peer: Any, own: Vote, offers: Collection[Vote]) -> Iterator[tuple[in
         return
     yield VOTE, Chip(vote.candidate, look="hollow" if is_looking else "solid", fleeting=True)
     heard = [*peer.recvset.items(), *(() if is_looking else peer.out_of_election.items())]  # either may be the older
-    yield COUNT, _count(peer.quorum, {voter for voter, note in heard if note.vote.sid == vote.sid})
+    voters = {voter for voter, note in heard if note.vote.sid == vote.sid}
+    yield COUNT, _count(peer.quorum, peer.supporters(peer.my_notification(), peer.recvset) if is_looking else voters)
     others = (note.vote for note in peer.recvset.values() if note.vote.candidate not in peer.weightless)
     rival = vote if vote.sid != own.sid else max((other for other in others if other.sid != own.sid), default=None)
     # A server that has joined a leader has compared nothing, and under ZAB the disks soon differ from the old votes.
@@ -132,14 +133,20 @@ def _note(view: View) -> Chip:
     return notes[0] if notes else Chip()
 
 
+def following(view: Any, me: Address) -> set[Address]:
+    """Who follows a leader and can answer it. Its own list is not enough, because it is the last to learn of a loss."""
+    who = {each for each, peer in view.processes.items() if peer.leader == me}
+    if network := getattr(view, "network", None):
+        who = {each for each in who if not (network.is_cut((me, each)) or network.is_cut((each, me)))}
+        who = {each for each in who if each == me or view.machines[each].running}
+    return who
+
+
 def _of_leader(view: View, me: Address, peers: dict[Address, Any]) -> Chip:
-    """A leader is the last to learn that a follower has crashed, left or is cut off, so its own list is not enough."""
     leader = peers[me]
     if not leader.established:
         return Chip(tr("{me} is elected, but no quorum follows it yet.", me=me), "amber")
-    who = {each for each in leader.learners & leader.quorum.members if each in peers and peers[each].leader == me}
-    if network := getattr(view, "network", None):
-        who = {each for each in who if not (network.is_cut((me, each)) or network.is_cut((each, me)))}
+    who = following(view, me) & leader.learners & leader.quorum.members
     if not leader.quorum.reached(who):
         return Chip(tr("{me} has lost its quorum, and does not know that yet.", me=me), "amber")
     return Chip(tr("{me} leads a quorum: {who}.", me=me, who=Names(sorted(who))), "green")

@@ -40,6 +40,8 @@ SETTLED = (State.FOLLOWING, State.LEADING, State.OBSERVING)
 class Elector(Process):
     """Fast leader election. Apache ZooKeeper 3.9, FastLeaderElection."""
 
+    board_fields = ("proposal", "logical_clock", "finalizing")  # a step that changes one is never folded away
+
     sid: int
     quorum: Quorum  # its members vote; all other servers are observers
     weightless: frozenset[Address]  # voters of weight 0, which cannot win

@@ -122,6 +122,9 @@ class Follow:
 
     connection: int
 
+    def on_arrow(self) -> str:
+        return "Follow"
+
 
 @message
 class Welcome:

@@ -41,6 +41,9 @@ class ReadTimeout:
 
     peer: Address
 
+    def on_clock(self, process: Any) -> str:
+        return tr("the timeout for {node}", node=self.peer)
+
 
 class PingingPeer(Peer):
     """A server that gives up a silent leader or learner. Apache ZooKeeper 3.9, Leader.lead and Learner.ping."""

@@ -64,7 +64,7 @@ def _leaving(me: Address, old: Any, deliveries: Sequence[Delivery]) -> Fact:
         return fact(
             "{who} {who:has|have} lost the connection to {leader}, and {who:looks|look} for a leader.", **values
         )
-    if causes & {"ReadTimeout", "ConnectTimeout", "LeaderLost"}:
+    if causes & {"ReadTimeout", "LeaderLost"}:
         return fact(
             "{who} {who:hears|hear} nothing from {leader} for too long, and {who:looks|look} for a leader.", **values
         )
@@ -84,7 +84,10 @@ def _voting(me: Address, old: Any, new: Any) -> Iterator[Fact]:
     values = {"who": me, "candidate": new.candidate}
     if new.logical_clock > old.logical_clock:
         yield fact("{who} {who:moves|move} on to election round {round}.", who=me, round=new.logical_clock)
-    if new.candidate != old.candidate and new.proposal != m.NOBODY:
+    is_news = new.candidate != old.candidate and new.proposal != m.NOBODY
+    if is_news and me not in new.quorum.members:
+        yield fact("{who} cannot vote, but {who:hears|hear} of the candidate {candidate}.", **values)
+    elif is_news:
         yield fact("{who} {who:changes its vote|change their votes} to {candidate}.", **values)
     elif new.finalizing and not old.finalizing:
         yield fact("{who} {who:counts|count} a quorum of votes for {candidate}.", DETAIL, **values)
@@ -93,8 +96,13 @@ def _voting(me: Address, old: Any, new: Any) -> Iterator[Fact]:
 def arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
     """A message or a timer, for a round without results."""
     ends = {"senders": delivery.sender, "who": delivery.to}
-    state = getattr(event.before.processes.get(delivery.to), "state", None)
+    peer: Any = event.before.processes.get(delivery.to)
+    state = getattr(peer, "state", None)
     match delivery.message:
+        case m.Notification(State.LOOKING) if peer and not peer.quorum.members.issuperset(ends.values()):
+            question = fact("{senders} {senders:asks|ask} {who} who leads.", **ends)
+            answer = fact("{senders} {senders:names|name} a candidate to {who}, but no leader.", **ends)
+            yield answer if delivery.sender in peer.quorum.members else question
         case m.Notification(State.LOOKING) if state is State.LOOKING:
             yield fact("{who} {who:hears|hear} from {senders}, and {who:keeps its vote|keep their votes}.", **ends)
         case m.Notification(State.LOOKING):

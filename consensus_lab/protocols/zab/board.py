@@ -27,7 +27,7 @@ from consensus_lab.kernel.picture import (
 )
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.board import board as votes
-from consensus_lab.protocols.election.board import role
+from consensus_lab.protocols.election.board import following, role
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import Counter, KeyValueMap
 from consensus_lab.protocols.zab.messages import SyncMode, ZabState, Zxid
@@ -58,7 +58,8 @@ def board(view: View) -> Board:
         Chip(tr("committed"), look="solid"),
     )
     badges = {me: _badge(peer, peers) for me, peer in peers.items()}
-    return Board(badges, grid, _note(leader) if leader else Chip(), legend)
+    note = _note(leader) if leader else Chip()
+    return Board(badges, grid, note if note.text else _caution(view), legend)
 
 
 def epochs(view: View) -> Board:
@@ -173,6 +174,19 @@ def _window(view: View, leader: Any, zxids: Sequence[Zxid]) -> Brace | None:
     if not shown or all(peer.zab_state is ZabState.BROADCAST for peer in up):
         return None
     return Brace(shown[0], shown[-1], tr("{node}'s window", node=m.address_of(leader.sid)))
+
+
+def _caution(view: View) -> Chip:
+    """What would be misread: a star without a quorum, or a vote with a zxid that is in no log."""
+    up: Peers = view.processes
+    for me, peer in up.items():
+        serves = peer.leads and peer.zab_state is ZabState.BROADCAST
+        if serves and not peer.quorum.reached(following(view, me)):
+            return Chip(tr("{me} has lost its quorum, and has not stepped down yet.", me=me), "amber")
+    for epoch, counter in (peer.proposal.zxid for peer in up.values() if peer.state is m.State.LOOKING):
+        if epoch > 0 and not counter:
+            return Chip(tr("The zxid {epoch}.0 in a vote is no write, but the start of epoch {epoch}.", epoch=epoch))
+    return Chip()
 
 
 def _note(leader: Any) -> Chip:

@@ -104,12 +104,18 @@ class Connect:
 
     connection: int
 
+    def on_arrow(self) -> str:
+        return "Connect"
+
 
 @message
 class Connected:
     """Leader to learner: accepted. Apache ZooKeeper 3.9, Leader.LearnerCnxAcceptor."""
 
     connection: int
+
+    def on_arrow(self) -> str:
+        return "Connected"
 
 
 @message

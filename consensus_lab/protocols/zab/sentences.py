@@ -112,6 +112,9 @@ def _arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
             yield from _of_clients(message, values)
     if message in getattr(event.after.processes.get(to), "waiting", ()):
         yield fact("{who} {who:serves|serve} no clients now, so the request waits.", **values)
+    lines = getattr(event.after.processes.get(to), "unanswered", {})
+    if isinstance(message, m.ReadRequest) and message in lines.get(message.session, ()):
+        yield fact("The read waits for an earlier request of the same client.")
 
 
 def _of_broadcast(message: Any, is_queued: bool, values: dict[str, str]) -> Iterator[Fact]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any
 
-from consensus_lab.kernel import Address, Cast, Links, Process
+from consensus_lab.kernel import Address, Cast, Context, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
 from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
@@ -93,8 +93,14 @@ def cast(
     if store:
         processes[STORE] = (store_kind or Store)(fenced=store == "fenced")
     claims = WITHOUT_CLOCKS if bare else INVARIANTS
-    pings = stay_connected if recipe and not bare else None
+    pings = _start_pings if recipe or bare else None
     return Cast(NAME, processes, (), claims, Links.FIFO, parameters, eventually=EVENTUALLY, heartbeats=pings)
+
+
+def _start_pings(process: Process, ctx: Context) -> None:
+    stay_connected(process, ctx)
+    if isinstance(process, ZooKeeperServer) and process.bare:
+        process.expect_pings(ctx)
 
 
 def _clients(count: int, late: int) -> tuple[tuple[Address, ...], tuple[Address, ...]]:

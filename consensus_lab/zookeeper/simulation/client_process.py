@@ -13,23 +13,10 @@ from consensus_lab.kernel import CLIENT, Address, Context, Disconnected, Process
 from consensus_lab.kernel.display import Listing, Outline
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation import recipe_errors
 from consensus_lab.zookeeper.simulation.client_view import ClientView, Outcome
 from consensus_lab.zookeeper.simulation.live_client import LiveClient
-from consensus_lab.zookeeper.simulation.messages import (
-    Connected,
-    Ended,
-    Event,
-    HungUp,
-    Pong,
-    Refused,
-    Reply,
-    Slept,
-    Tick,
-    Turn,
-    Write,
-    Written,
-)
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
@@ -101,12 +88,12 @@ class ZooKeeperClient(Process):
     def answer(self) -> Any:
         """The last answer to a command: the result, or the name of the error."""
         answer = self.view.answer
-        return answer.error if isinstance(answer, Refused) else getattr(answer, "value", None)
+        return answer.error if isinstance(answer, m.Refused) else getattr(answer, "value", None)
 
     @property
     def events(self) -> int:
         """The number of watch events that it has received."""
-        return sum(isinstance(word, Event) for word in self.life.words()) if self.life is not None else 0
+        return sum(isinstance(word, m.Event) for word in self.life.words()) if self.life is not None else 0
 
     @property
     def given_code(self) -> tuple[Any, ...]:
@@ -167,8 +154,8 @@ class ZooKeeperClient(Process):
         name = f"{ctx.me}-{self.lives + 1}" if self.lives else ctx.me
         self.life = ObjectState(self._maker(name, session))
         self._tell(Start(), ctx)
-        if not self.bare:
-            ctx.set_timer(Tick(), BEAT)
+        if self.stays or not self.bare:
+            ctx.set_timer(m.Tick(), BEAT)
 
     def _maker(self, name: str, session: int) -> Callable[[], LiveClient]:
         return partial(LiveClient, name, self.recipe, session, lasting=self.bare, part=self.part, life=self.lives)
@@ -177,7 +164,7 @@ class ZooKeeperClient(Process):
         """Handle a message from the server, a timer, or a command from the screen."""
         self._tell(word, ctx)
 
-    for _kind in (Connected, Reply, Refused, Event, HungUp, Pong, Slept, Turn, Written, *REQUESTS):
+    for _kind in (m.Connected, m.Reply, m.Refused, m.Event, m.HungUp, m.Pong, m.Slept, m.Turn, m.Written, *REQUESTS):
         hear = upon(_kind)(hear)
     del _kind
 
@@ -189,10 +176,13 @@ class ZooKeeperClient(Process):
                 raise ValueError("connections last in a bare cast: cast with bare=no to lose them")
             self._tell(lost, ctx)
 
-    @upon(Tick)
-    def tick(self, tick: Tick, ctx: Context) -> None:
-        """Send a ping, or try to connect again."""
-        self._tell(tick, ctx)
+    @upon(m.Tick)
+    def tick(self, tick: m.Tick, ctx: Context) -> None:
+        """Send a ping, or try to connect again. A bare client has no zxids to reconnect with, so it never hangs up."""
+        if not self.bare:
+            self._tell(tick, ctx)
+        elif self.state is KeeperState.CONNECTED:
+            ctx.send(self.server, m.Ping())
         if self.stays or not self.view.ended:
             ctx.set_timer(tick, BEAT)
 
@@ -201,7 +191,7 @@ class ZooKeeperClient(Process):
         self.life, outcome = self.life.tell(word)
         self._act(outcome, ctx)
         if self.view.ended and not before and not self.bare:
-            ctx.decide(Ended(self.view.ended))
+            ctx.decide(m.Ended(self.view.ended))
 
     def _act(self, outcome: Outcome, ctx: Context) -> None:
         for request in outcome.sent:
@@ -214,9 +204,9 @@ class ZooKeeperClient(Process):
             else:
                 ctx.set_timer(slept, seconds)
         for word in outcome.aside:
-            if isinstance(word, Write) and not self.store:
+            if isinstance(word, m.Write) and not self.store:
                 raise ValueError("there is no store here: write STORE = 'fenced' into the recipe's file, or 'plain'")
-            ctx.send(self.store if isinstance(word, Write) else ctx.me, word)
+            ctx.send(self.store if isinstance(word, m.Write) else ctx.me, word)
 
 
 def stay_connected(client: Process, ctx: Context) -> None:
@@ -224,7 +214,7 @@ def stay_connected(client: Process, ctx: Context) -> None:
     if isinstance(client, ZooKeeperClient):
         client.stays = True
         if client.life is not None:
-            ctx.set_timer(Tick(), 0)
+            ctx.set_timer(m.Tick(), 0)
 
 
 __all__ = ["Begun", "ZooKeeperClient", "recipe_errors", "stay_connected"]

@@ -6,6 +6,14 @@ from dataclasses import MISSING, fields
 
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.client.states import EventType
+
+CHANGES = {
+    EventType.CREATED: "{path} was created",
+    EventType.DELETED: "{path} was deleted",
+    EventType.CHANGED: "{path} has new data",
+    EventType.CHILD: "{path} has other children",
+}
 
 
 class Described:

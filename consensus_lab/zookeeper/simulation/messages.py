@@ -14,7 +14,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import EventType
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.simulation.described import Compact, Described
+from consensus_lab.zookeeper.simulation.described import CHANGES, Compact, Described
 from consensus_lab.zookeeper.simulation.requests import (
     AddWatch,
     Auth,
@@ -38,10 +38,10 @@ from consensus_lab.zookeeper.simulation.requests import (
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode
 
 __all__ = [
-    "AddWatch", "AddWatchMode", "Age", "Auth", "Call", "CheckVersion", "CloseSession", "Connect", "Connected",
-    "Create", "CreateMode", "Delete", "Ended", "Event", "EventType", "Exists", "Expire", "GetAcl", "GetChildren",
-    "GetData", "HungUp", "LogRead", "Logged", "Multi", "OnDisk", "Ping", "Pong", "Refused", "Reply", "Saved",
-    "ServerTick", "SetAcl", "SetData", "SetWatches", "Slept", "Stat", "Sync", "Tick", "Turn", "Write",
+    "CHANGES", "AddWatch", "AddWatchMode", "Age", "Auth", "Call", "CheckVersion", "CloseSession", "Connect",
+    "Connected", "Create", "CreateMode", "Delete", "Ended", "Event", "EventType", "Exists", "Expire", "GetAcl",
+    "GetChildren", "GetData", "HungUp", "LogRead", "Logged", "Multi", "OnDisk", "Ping", "Pong", "Refused", "Reply",
+    "Saved", "ServerTick", "SetAcl", "SetData", "SetWatches", "Slept", "Stat", "Sync", "Tick", "Turn", "Write",
     "Written",
 ]  # fmt: skip
 
@@ -136,14 +136,6 @@ class Refused(Compact):
         return tr("{to} is refused: {error}", to=to, error=self.error)
 
 
-CHANGES = {
-    EventType.CREATED: "{path} was created",
-    EventType.DELETED: "{path} was deleted",
-    EventType.CHANGED: "{path} has new data",
-    EventType.CHILD: "{path} has other children",
-}
-
-
 @message
 class Event(Compact):
     """Something happened to a node that the client watches."""
@@ -151,6 +143,9 @@ class Event(Compact):
     type: EventType
     path: str
     zxid: int = 0
+
+    def on_arrow(self) -> str:
+        return f"Event {self.type.name} {self.path}"
 
     def deed(self, to: str) -> str:
         return tr("tells {to} that {change}", to=to, change=tr(CHANGES[self.type], path=self.path))
@@ -320,10 +315,10 @@ class Expire(Described):
         return tr("session {session} expires", session=self.session)
 
     def on_clock(self, process: Any) -> str:
-        (who, _), *later = process.view.sessions[self.session - 1 :]
-        if (who, True) in later:
+        (who, lives), *later = process.view.sessions[self.session - 1 :]
+        if lives and (who, True) in later:
             return tr("the expiry of {who}'s old session", who=who)
-        return tr("the expiry of {who}'s session", who=who) if who else tr("the expiry of a session")
+        return tr("the expiry of {who}'s session", who=who) if lives else tr("the timer of a closed session")
 
 
 @message
@@ -331,6 +326,9 @@ class ServerTick(Described):
     """The server's timer, if it keeps its sessions in buckets: the next bucket is due."""
 
     heartbeat = True
+
+    def on_clock(self, process: Any) -> str:
+        return tr("the check of the next bucket")
 
     def deed(self, to: str) -> str:
         return tr("waits for its next tick")

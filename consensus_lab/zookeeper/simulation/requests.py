@@ -172,6 +172,9 @@ class SetWatches(Compact):
     persistent: tuple[str, ...] = ()
     recursive: tuple[str, ...] = ()
 
+    def on_arrow(self) -> str:
+        return f"SetWatches (zxid {self.seen})"
+
     def deed(self, to: str) -> str:
         paths = dict.fromkeys((*self.data, *self.exist, *self.child, *self.persistent, *self.recursive))
         return tr("watches {paths} again", paths=", ".join(paths))

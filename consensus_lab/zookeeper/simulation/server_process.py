@@ -8,19 +8,8 @@ from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, Recovered, Start, upon
 from consensus_lab.kernel.display import Listing, Outline
+from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.live_server import TICK, Detail, LiveServer, Received, ServerView
-from consensus_lab.zookeeper.simulation.messages import (
-    Connect,
-    Expire,
-    Logged,
-    LogRead,
-    OnDisk,
-    Ping,
-    Pong,
-    Saved,
-    ServerTick,
-    SetWatches,
-)
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
 from consensus_lab.zookeeper.simulation.outline import outline
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
@@ -50,8 +39,9 @@ class ZooKeeperServer(Process):
     part: type | None = None
     port_first: bool = False  # a mistake: after a restart it serves clients before it has read its log
     detail: Detail = Detail()  # noqa: RUF009
+    is_pinged: bool = False  # although it is bare; see `expect_pings`
     life: Any = None  # ObjectState[LiveServer]
-    log: tuple[Logged | Saved, ...] = ()  # only while it recovers
+    log: tuple[m.Logged | m.Saved, ...] = ()  # only while it recovers
 
     @property
     def view(self) -> ServerView:
@@ -72,11 +62,11 @@ class ZooKeeperServer(Process):
         self._boot(self.clients)
         self._watch_sessions(ctx)
 
-    def _boot(self, clients: tuple[Address, ...], log: tuple[Logged | Saved, ...] = ()) -> None:
+    def _boot(self, clients: tuple[Address, ...], log: tuple[m.Logged | m.Saved, ...] = ()) -> None:
         server = partial(self.live, exact=not self.bare, part=self.part, log=log, detail=self.detail)
         self.life = ObjectState(partial(server, clients, self.nodes))
 
-    def restore(self, record: Logged | Saved) -> None:
+    def restore(self, record: m.Logged | m.Saved) -> None:
         self.log += (record,)
 
     @upon(Recovered)
@@ -84,12 +74,12 @@ class ZooKeeperServer(Process):
         """Restart with the nodes and sessions from the log. Clients must connect again."""
         if self.port_first:
             self._boot(())
-            ctx.set_timer(LogRead(), READING)
+            ctx.set_timer(m.LogRead(), READING)
         else:
-            self.read_log(LogRead(), ctx)
+            self.read_log(m.LogRead(), ctx)
 
-    @upon(LogRead)
-    def read_log(self, read: LogRead, ctx: Context) -> None:
+    @upon(m.LogRead)
+    def read_log(self, read: m.LogRead, ctx: Context) -> None:
         """Take over the nodes and sessions from the log."""
         self._boot(self.clients, self.log)
         self.log = ()
@@ -99,12 +89,12 @@ class ZooKeeperServer(Process):
         """Handle a client's request."""
         self._tell(ctx.sender, word, ctx)
 
-    for _kind in (*REQUESTS, SetWatches):
+    for _kind in (*REQUESTS, m.SetWatches):
         serve = upon(_kind)(serve)
     del _kind
 
-    @upon(Connect)
-    def connect(self, connect: Connect, ctx: Context) -> None:
+    @upon(m.Connect)
+    def connect(self, connect: m.Connect, ctx: Context) -> None:
         """Open a session for a client, or let it continue its old one."""
         known = len(self.view.sessions)
         self._tell(ctx.sender, connect, ctx)
@@ -118,37 +108,51 @@ class ZooKeeperServer(Process):
         """Forget a lost connection. Its session continues until the timeout."""
         self._tell(lost.peer, None, ctx)
 
-    @upon(Ping)
-    def answer_ping(self, ping: Ping, ctx: Context) -> None:
+    @upon(m.Ping)
+    def answer_ping(self, ping: m.Ping, ctx: Context) -> None:
         """Answer a ping, and give the client's session its whole timeout again."""
         if ctx.sender in dict(self.view.connected):
             if self.detail.buckets:
                 self._tell(ctx.sender, ping, ctx)
             self.touch(ping, ctx)
-            ctx.reply(Pong())
+            ctx.reply(m.Pong())
 
     def touch(self, ping: Any, ctx: Context) -> None:
         """Give a client's session its whole timeout again."""
         for client, session in self.view.connected:
             if client == ctx.sender and session and not self.detail.buckets:
-                ctx.set_timer(Expire(session), TIMEOUT)
+                ctx.set_timer(m.Expire(session), TIMEOUT)
 
-    @upon(Expire)
-    def expire(self, expire: Expire, ctx: Context) -> None:
+    def expect_pings(self, ctx: Context) -> None:
+        """Let a bare server end only the sessions that fall silent, as it must on a branch of the checker's run."""
+        self.is_pinged = True
+        self._cancel_expiries(ctx)
+        self._watch_sessions(ctx)
+
+    @property
+    def expires_at_will(self) -> bool:
+        """Whether a session may expire at any moment, even that of a healthy client."""
+        return self.bare and not self.is_pinged
+
+    @upon(m.Expire)
+    def expire(self, expire: m.Expire, ctx: Context) -> None:
         """End a session after its timeout. Delete its ephemeral nodes, and tell the clients that watch them."""
         self._tell("", expire, ctx)
-        if self.bare and self.view.expired >= self.expiries:
-            for number in range(1, len(self.view.sessions) + 1):
-                ctx.cancel_timer(Expire(number))
+        if self.expires_at_will and self.view.expired >= self.expiries:
+            self._cancel_expiries(ctx)
 
-    @upon(ServerTick)
-    def tick(self, tick: ServerTick, ctx: Context) -> None:
+    def _cancel_expiries(self, ctx: Context) -> None:
+        for number in range(1, len(self.view.sessions) + 1):
+            ctx.cancel_timer(m.Expire(number))
+
+    @upon(m.ServerTick)
+    def tick(self, tick: m.ServerTick, ctx: Context) -> None:
         """End all sessions of the bucket that is due."""
         self._tell("", tick, ctx)
         ctx.set_timer(tick, TICK / 1000)
 
-    @upon(OnDisk)
-    def finish_writes(self, done: OnDisk, ctx: Context) -> None:
+    @upon(m.OnDisk)
+    def finish_writes(self, done: m.OnDisk, ctx: Context) -> None:
         """Let the writes that are on disk now go on from Sync to Final."""
         known = len(self.view.sessions)
         self._tell("", done, ctx)
@@ -158,20 +162,20 @@ class ZooKeeperServer(Process):
     def _watch_sessions(self, ctx: Context, known: int = 0) -> None:
         """Set a timer for each session that lives, or one for all buckets."""
         if self.detail.buckets:
-            ctx.set_timer(ServerTick(), TICK / 1000)
+            ctx.set_timer(m.ServerTick(), TICK / 1000)
             return
-        if self.bare and self.view.expired >= self.expiries:
+        if self.expires_at_will and self.view.expired >= self.expiries:
             return
         for number, (client, lives) in enumerate(self.view.sessions, 1):
             if lives and client and number > known:
-                ctx.set_timer(Expire(number), 0 if self.bare else TIMEOUT)
+                ctx.set_timer(m.Expire(number), 0 if self.expires_at_will else TIMEOUT)
 
     def _tell(self, client: Address, word: Any, ctx: Context) -> None:
         self.life, outcome = self.life.tell(Received(client, word))
         if not self.bare:
             for record in outcome.records:
                 ctx.force(record)
-        if self.detail.slow_sync and (writes := sum(isinstance(record, Logged) for record in outcome.records)):
-            ctx.send(ctx.me, OnDisk(writes))
+        if self.detail.slow_sync and (writes := sum(isinstance(record, m.Logged) for record in outcome.records)):
+            ctx.send(ctx.me, m.OnDisk(writes))
         for to, reply in outcome.sent:
             ctx.send(to, reply, eager=self.detail.slow_sync)  # then the server itself holds back what needs the disk

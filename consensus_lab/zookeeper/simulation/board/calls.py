@@ -23,6 +23,7 @@ class Call:
     record: Logged | None
     answer: Any = None  # None until the server has made it
     answered_at: int = -1
+    is_cut_off: bool = False  # its connection has ended before the answer, so there will be none
 
     @property
     def error(self) -> str:
@@ -37,7 +38,8 @@ def calls_in(moments: Iterable[Moment]) -> list[Call]:
     for place, moment in enumerate(moments):
         client, word = moment.word
         if word is None or isinstance(word, Connect):
-            unanswered[client] = []
+            for call in unanswered.pop(client, ()):
+                call.is_cut_off = True
         is_heard = isinstance(word, Connect) or client in dict(moment.before.connected)
         if isinstance(word, (*REQUESTS, Connect)) and not isinstance(word, Auth) and is_heard:
             record = next((each for each in moment.outcome.records if isinstance(each, Logged)), None)

@@ -36,6 +36,8 @@ def processors_board(view: View) -> Board:
         is_written = not any(call.record is record for record in unwritten)
         waiting += not is_written
         chips = _of_write(call, is_written, is_answered) if call.record else _of_read(call, is_answered)
+        if call.is_cut_off and is_written:
+            chips |= {SYNC: Chip(tr("on disk") if call.record else "", "grey"), FINAL: Chip(tr("no client"), "grey")}
         cells |= {(row, key): chip._replace(fleeting=True) for row, chip in chips.items()}
     note = Chip(tr("Writes that wait for the disk: {count}", count=waiting), "amber") if waiting else Chip()
     legend = (Chip(tr("waits"), "amber", "hollow"), Chip(tr("answered"), "green", "solid"))

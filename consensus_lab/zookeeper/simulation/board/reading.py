@@ -15,10 +15,10 @@ from consensus_lab.kernel.picture import Chip
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, ServerView
-from consensus_lab.zookeeper.simulation.messages import Connect, Ping, Pong, SetWatches, Tick, Turn
 from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -63,7 +63,30 @@ def past(view: View, node: Address, most: int | None = RECENT) -> list[Moment]:
 
 def past_without_pings(view: View, name: Address) -> list[Moment]:
     """The last moments of a client. Pings do not count, or else its picture would change while nothing happens."""
-    return [moment for moment in past(view, name, None) if not isinstance(moment.word, Tick | Pong)][-RECENT:]
+    return [moment for moment in past(view, name, None) if not isinstance(moment.word, m.Tick | m.Pong)][-RECENT:]
+
+
+def has_restarted(view: View) -> bool:
+    """Whether the server's disk has records from before its `past`."""
+    own = sum(len(moment.outcome.records) for moment in past(view, SERVER, None))
+    return own < len(view.journal(SERVER)) + len(waiting_for_disk(view)[0])
+
+
+def is_old(view: View, number: int) -> bool:
+    """Whether the client of this session has restarted since, and so has another one or asks for it."""
+    (name, _), *later = server_of(view).sessions[number - 1 :]
+    client: Any = view.processes.get(name)
+    has_begun_anew = client and client.lives and not client.session and client.state is KeeperState.CONNECTING
+    answers = (*(word for _, to, word in in_flight(view) if to == name), *waiting_for_disk(view)[1])
+    fresh = (word for word in answers if isinstance(word, m.Connected) and word.session == number)
+    return name in dict(later) or bool(has_begun_anew and not any(fresh))
+
+
+def stand_in(view: View) -> Address | None:
+    """In a run from the grader the last client calls no recipe: it makes the requests of all other clients."""
+    *others, last = client_names(view)
+    is_graded = others and view.cast.parameters.get("caller")
+    return last if is_graded and not any(isinstance(each.word, m.Call) for each in past(view, last, None)) else None
 
 
 def held_by(view: View, name: Address) -> tuple[str, ...]:
@@ -74,17 +97,17 @@ def held_by(view: View, name: Address) -> tuple[str, ...]:
     deleting = {call.removeprefix("delete ") for call in client.view.pending}
     parents = {parent_of(node.path) for node in server_of(view).nodes if node.owner and node.path in deleting}
     recent = takewhile(lambda moment: moment.after.state is KeeperState.CONNECTED, reversed(past(view, name, 4)))
-    left = (moment.before.holds for moment in recent if isinstance(moment.word, Turn))
+    left = (moment.before.holds for moment in recent if isinstance(moment.word, m.Turn | m.Slept))
     return tuple(section for sections in left for section in sections if section in parents)
 
 
 def busiest(view: View) -> Address:
     """The client for a board that shows only one: it has the newest request, not counting pings."""
     names, up = client_names(view), view.processes
-    asking = (*REQUESTS, Connect, SetWatches)
+    asking = (*REQUESTS, m.Connect, m.SetWatches)
     candidates = (
         *(name for name in names if name in up and getattr(up[name], "view").outgoing),  # noqa: B009
-        *(sender for sender, to, word in reversed(in_flight(view)) if to == SERVER and not isinstance(word, Ping)),
+        *(sender for sender, to, word in reversed(in_flight(view)) if to == SERVER and not isinstance(word, m.Ping)),
         *(moment.word.client for moment in reversed(past(view, SERVER)) if isinstance(moment.word.word, asking)),
     )
     return next((name for name in candidates if name in names), names[0])

@@ -19,6 +19,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     hears_server,
     held_by,
+    is_old,
     past,
     server_of,
     waiting_for_disk,
@@ -95,16 +96,19 @@ def _count(event: Event, node: Address) -> int:
 
 def _expiries(event: Event) -> Iterator[str]:
     before, after = server_of(event.before), server_of(event.after)
-    closing = {each.sender for each in event.deliveries if isinstance(each.message, m.CloseSession)}
-    pairs = zip(before.sessions, after.sessions, strict=False)
-    who = in_order(name for (name, lived), (_, lives) in pairs if name and lived and not lives and name not in closing)
-    if who and any(isinstance(each.message, m.Expire | m.ServerTick | m.OnDisk) for each in event.deliveries):
-        expiry = tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)
-        if len(who) == 1 and (who[0], True) in after.sessions:
-            expiry = tr("{who}'s old session expires", who=who)
+    closing = {""} | {each.sender for each in event.deliveries if isinstance(each.message, m.CloseSession)}
+    pairs = enumerate(zip(before.sessions, after.sessions, strict=False), 1)
+    ended = {number: name for number, ((name, lived), (_, lives)) in pairs if lived > lives and name not in closing}
+    if ended and any(isinstance(each.message, m.Expire | m.ServerTick | m.OnDisk) for each in event.deliveries):
+        old = in_order(name for number, name in ended.items() if is_old(event.before, number))
+        who = in_order(name for number, name in ended.items() if not is_old(event.before, number))
+        parts = [tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)] * any(who)
+        expiry = str(Names([*parts, *(tr("{who}'s old session expires", who=name) for name in old)]))
         gone = sum(not after.sessions[node.owner - 1][1] for node in before.nodes if node.owner)
         one = tr("{told}, so an ephemeral node is deleted", told=expiry)
         yield tr("{told}, so ephemeral nodes are deleted", told=expiry) if gone > 1 else one if gone else expiry
+    elif any(isinstance(step.message, m.Expire | m.ServerTick) and step.sends(m.OnDisk) for step in event.steps):
+        yield tr("a session times out, and its end waits in Sync for the disk")
 
 
 def _of_store(event: Event) -> Iterator[str]:
@@ -125,14 +129,15 @@ def _of_store(event: Event) -> Iterator[str]:
 def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     """Requests that the server has carried out, those that wait in it, and those that have not reached it yet."""
     answered = [call for call in calls if call.answered_at >= first]
-    absent = in_order(
-        call.client for call in answered if call.place < first and not hears_server(event.after, call.client)
-    )
+    earlier = (call for call in answered if call.place < first and not isinstance(call.request, m.Connect))
+    absent = in_order(call.client for call in earlier if not _listens(event, call.client))
     if absent:
         yield tr("the server finishes the earlier requests of {who}", who=absent)
     yield from deeds([call for call in answered if call.client not in absent])
     for call in calls:
-        if call.place >= first and call.answer is None:
+        if call.place >= first and call.answer is None and isinstance(call.request, m.Connect):
+            yield tr("{who} asks for a session, and has no answer yet", who=call.client)
+        elif call.place >= first and call.answer is None:
             held = tr("Prep checks the write of {who}, which then waits in Sync for the disk", who=call.client)
             yield held if call.record else tr("the read of {who} waits in line", who=call.client)
     for name in (each.to for each in event.deliveries if isinstance(each.message, m.Connect) and each.to != SERVER):
@@ -146,13 +151,21 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
         yield (closing or own[0].arrival(name, SERVER)) if len(own) == 1 else several
 
 
+def _listens(event: Event, name: Address) -> bool:
+    """A client that has hung up or restarted reads nothing on its old connection, although the server still uses it."""
+    states = (getattr(view.processes.get(name), "state", None) for view in (event.before, event.after))
+    return hears_server(event.after, name) and KeeperState.CONNECTED in states
+
+
 def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
-    for name, word in (moment.word for moment in moments):
-        if isinstance(word, m.Auth | m.SetWatches):
+    for (name, word), outcome, *_ in moments:
+        if isinstance(word, m.SetWatches) and any(isinstance(each, m.Event) for _, each in outcome.sent):
+            yield tr("{who} sends its watches again, and has missed a change", who=name)
+        elif isinstance(word, m.Auth | m.SetWatches):
             yield word.arrival(name, SERVER)
     sent, held = (each for moment in moments for each in moment.outcome.sent), waiting_for_disk(event.after)[1]
     notified = {to for to, message in sent if isinstance(message, m.Event) and message not in held}
-    if woken := in_order(name for name in notified if hears_server(event.after, name)):
+    if woken := in_order(name for name in notified if _listens(event, name)):
         yield tr("ZooKeeper wakes {who}", who=woken)
     if deaf := in_order(notified - {*woken}):
         yield tr("the event for {who} cannot arrive now", who=deaf)
@@ -180,6 +193,8 @@ def of_clients(
             "leads": tr("{who} {who:leads|lead}", who=who),
             "works": tr("{who} {who:begins|begin} to work", who=who),
             "stops": tr("{who} {who:stops|stop} leading", who=who),
+            "releases": tr("{who} {who:is|are} done with the lock, but {who:has|have} not released it yet", who=who),
+            "unaware": tr("the answer that gave {who} the lock is lost", who=who),
             "lost": tr("{who} {who:loses its connection|lose their connections}", who=who),
             "silence": tr("{who} {who:hears|hear} nothing from the server and {who:hangs|hang} up", who=who),
             "expired": tr("{who} {who:learns that its session has|learn that their sessions have} expired", who=who),
@@ -209,8 +224,21 @@ def _of_recipe(event: Event, name: Address, held: Held) -> Iterator[str]:
         yield "works" if not has[0].startswith("/") else "leads" if is_election(has) else "holds"
     elif is_election(had) and not has and getattr(event.after.processes[name], "recipe", None):
         yield "stops"
+    elif held is holding and had and not has and not end and had[0].startswith("/"):
+        yield from _of_lost_star(event, name, had)
     if end and not was_over:
         yield "failed" if end.startswith("raised") else "finished"
+
+
+def _of_lost_star(event: Event, name: Address, locks: tuple[str, ...]) -> Iterator[str]:
+    """Why a client is no longer drawn as the holder, if neither a Delete nor an expiry says so."""
+    client: Any = event.after.processes[name]
+    sent = (word for moment in past(event.after, name) for word in moment.outcome.sent)
+    own = (node.path for node in server_of(event.after).nodes if node.owner and node.owner == client.session)
+    if held_by(event.before, name) or any(isinstance(word, m.Delete) for word in sent):
+        yield from ["releases"] * any(path.startswith(locks) for path in own)
+    elif client.recipe and client.state is not KeeperState.EXPIRED_SESSION:
+        yield "unaware"
 
 
 def _of_arrivals(event: Event) -> Iterator[str]:
@@ -222,9 +250,11 @@ def _of_arrivals(event: Event) -> Iterator[str]:
     def sending(kind: type) -> Names:
         return in_order(step.to for step in event.steps if step.sends(kind))
 
-    if who := at(m.Event):
+    deaf = in_order(name for name in at(m.Event, m.Reply, m.Refused) if not _listens(event, name))
+    yield from [tr("{who} {who:ignores|ignore} what comes on an old connection", who=deaf)] if deaf else ()
+    if who := in_order({*at(m.Event)} - {*deaf}):
         yield tr("the event reaches {who}", who=who)
-    if who := at(m.Reply, m.Refused, m.Written, m.Connected):
+    if who := in_order({*at(m.Reply, m.Refused, m.Written, m.Connected)} - {*deaf}):
         yield tr("{who} {who:gets its answer|get their answers}", who=who)
     if who := in_order(each.sender for each in event.deliveries if isinstance(each.message, m.Ping)):
         yield tr("time passes, and {who} {who:pings|ping} the server", who=who)
@@ -237,11 +267,15 @@ def _of_arrivals(event: Event) -> Iterator[str]:
         yield tr("{who} {who:has|have} done the work, and {who:sends|send} a Delete", who=who)
     elif who := at(m.Turn):
         yield tr("{who} {who:is|are} at work", who=who)
+    yield from [tr("the server finishes a write whose client has no connection")] * len(at(m.OnDisk))
     yield from [tr("the server has read its log")] * len(at(m.LogRead))
 
 
 def _of_endings(event: Event) -> Iterator[str]:
     """The simulator tells every node of a crash, but clients have no connections with each other."""
+    late = (each.sender for each in event.deliveries if each.to == SERVER and isinstance(each.message, REQUESTS))
+    if who := in_order(late):
+        yield tr("the server ignores what {who} sent on a connection that it has closed", who=who)
     ended = [each for each in event.deliveries if isinstance(each.message, m.HungUp | Disconnected)]
     if who := in_order(each.sender for each in ended if each.to == SERVER and each.sender != STORE):
         yield tr("the server notices that the connection to {who} has ended, which ends no session", who=who)

@@ -9,9 +9,11 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid, not_on_disk, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     connection_chip,
+    is_old,
     now,
     past,
     saved_by_server,
@@ -21,17 +23,6 @@ from consensus_lab.zookeeper.simulation.board.reading import (
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.client_process import BEAT
 from consensus_lab.zookeeper.simulation.live_server import TICK
-from consensus_lab.zookeeper.simulation.messages import (
-    Connected,
-    Event,
-    Expire,
-    Ping,
-    Pong,
-    Refused,
-    Reply,
-    ServerTick,
-    Tick,
-)
 from consensus_lab.zookeeper.simulation.server_process import TIMEOUT
 
 STEP = TICK / 1000
@@ -53,14 +44,10 @@ def sessions_board(view: View) -> Board:
     ends, rows = _ends(view), []
     cells: dict[tuple[str, int], Chip] = {}
     first, last = max(0, _column(now(view) - TIMEOUT - STEP)), _column(now(view) + TIMEOUT)
-    for name in client_names(view):
-        for row, bar in (
-            (tr("{node} believes", node=name), _belief(view, name)),
-            (tr("server's view of {node}", node=name), _at_server(view, name, ends)),
-        )[sum(each.role == "client" for each in view.cast.processes.values()) > MOST_BELIEFS :]:
-            rows.append(row)
-            covered = range(max(first, _column(bar.start)), _column(bar.end - 0.001) + 1)
-            cells |= {(row, key): bar.chip._replace(joins=True, fleeting=True) for key in covered}
+    for row, bar in _bars(view, ends):
+        rows.append(row)
+        covered = range(max(first, _column(bar.start)), _column(bar.end - 0.001) + 1)
+        cells |= {(row, key): bar.chip._replace(joins=True, fleeting=True) for key in covered}
     if server_of(view).buckets:
         rows.append(tr("sessions in bucket"))
         for end in set(ends.values()):
@@ -69,7 +56,19 @@ def sessions_board(view: View) -> Board:
     last = max([last, *(key for _, key in cells)])
     columns = {key: Column(Chip(f"{key * STEP:.0f}s", "grey")) for key in range(first, last + 1)}
     brace = Brace(_column(now(view)), _column(now(view)), tr("now: {seconds} s", seconds=f"{now(view):.1f}"))
-    return Board({}, Grid(tuple(rows), columns, cells, brace), _note(ends))
+    return Board({}, Grid(tuple(rows), columns, cells, brace), _note(view, ends))
+
+
+def _bars(view: View, ends: dict[int, float]) -> Iterator[tuple[str, Bar]]:
+    """A session that a client has left behind has a row of its own until it expires."""
+    sessions = server_of(view).sessions
+    for name in client_names(view):
+        if sum(each.role == "client" for each in view.cast.processes.values()) <= MOST_BELIEFS:
+            yield tr("{node} believes", node=name), _belief(view, name)
+        own = [number for number, (client, _) in enumerate(sessions, 1) if client == name]
+        yield tr("server's view of {node}", node=name), _at_server(view, max(own, default=0), ends)
+        if old := [number for number in own[:-1] if number in ends]:
+            yield tr("{node}'s old session", node=name), _at_server(view, old[0], ends)
 
 
 def _column(seconds: float) -> int:
@@ -86,7 +85,7 @@ def _belief(view: View, name: Address) -> Bar:
     client: Any = view.processes.get(name)
     if client is None:
         return _from_now(view, Chip(tr("✗ down"), "red", "dashed"))
-    chip, tick = connection_chip(client.state)._replace(look="hollow"), timers(view, name).get(Tick())
+    chip, tick = connection_chip(client.state)._replace(look="hollow"), timers(view, name).get(m.Tick())
     if client.state is not KeeperState.CONNECTED or tick is None:
         return _from_now(view, chip)
     gives_up = tick[1] if _misses_pong(view, name) else tick[1] + BEAT
@@ -95,53 +94,51 @@ def _belief(view: View, name: Address) -> Bar:
 
 def _misses_pong(view: View, name: Address) -> bool:
     for moment in reversed(past(view, name)):
-        if Ping() in moment.outcome.sent:
+        if m.Ping() in moment.outcome.sent:
             return True
-        if isinstance(moment.word, Pong | Reply | Refused | Event | Connected):
+        if isinstance(moment.word, m.Pong | m.Reply | m.Refused | m.Event | m.Connected):
             break
     return False
 
 
-def _at_server(view: View, name: Address, ends: dict[Address, float]) -> Bar:
+def _at_server(view: View, number: int, ends: dict[int, float]) -> Bar:
     if SERVER not in view.processes:
         return _from_now(view, Chip(tr("✗ down"), "red", "dashed"))
-    server = server_of(view)
-    lives = [lives for client, lives in server.sessions if client == name]
-    if not lives:
+    if not number:
         return _from_now(view, Chip(tr("no session"), "grey", "dashed"))
-    chip = Chip(tr("session lives"), "green", "solid") if lives[-1] else Chip(tr("session is over"), "red", "solid")
-    if unwritten(view, SERVER) and lives != [each for client, each in saved_by_server(view).sessions if client == name]:
+    server = server_of(view)
+    lives = server.sessions[number - 1][1]
+    chip = Chip(tr("session lives"), "green", "solid") if lives else Chip(tr("session is over"), "red", "solid")
+    if unwritten(view, SERVER) and [lives] != [each for _, each in saved_by_server(view).sessions[number - 1 : number]]:
         chip = not_on_disk(chip)
-    if name not in ends:
+    if number not in ends:
         return _from_now(view, chip)
-    return Bar(ends[name] - TIMEOUT - STEP * bool(server.buckets), ends[name], chip)
+    return Bar(ends[number] - TIMEOUT - STEP * bool(server.buckets), ends[number], chip)
 
 
-def _ends(view: View) -> dict[Address, float]:
-    """When the newest session of each client expires, if the server hears no more of it.
+def _ends(view: View) -> dict[int, float]:
+    """When each session expires, by its number, if the server hears no more of it.
 
     A paused server ends no session, so one that is overdue lasts at least until now.
     """
-    sessions = server_of(view).sessions
-    newest = {client: number for number, (client, _) in enumerate(sessions, 1) if client}
-    due = dict(_deadlines(view))
-    return {
-        client: max(due[number], now(view))
-        for client, number in newest.items()
-        if number in due and sessions[number - 1][1]
-    }
+    living = {number for number, (client, lives) in enumerate(server_of(view).sessions, 1) if client and lives}
+    return {number: max(due, now(view)) for number, due in sorted(_deadlines(view)) if number in living}
 
 
 def _deadlines(view: View) -> Iterator[tuple[int, float]]:
     for timer, (since, due) in timers(view, SERVER).items():
-        if isinstance(timer, Expire) and due > since:  # without clocks a session may expire at any moment
+        if isinstance(timer, m.Expire) and due > since:  # without clocks a session may expire at any moment
             yield timer.session, due
-        elif isinstance(timer, ServerTick):
+        elif isinstance(timer, m.ServerTick):
             yield from ((number, since + left / 1000) for number, left in server_of(view).buckets)
 
 
-def _note(ends: dict[Address, float]) -> Chip:
+def _note(view: View, ends: dict[int, float]) -> Chip:
     if not ends:
         return Chip()
-    times = (tr("{node} at {seconds} s", node=name, seconds=f"{end:.0f}") for name, end in ends.items())
+    names = {number: server_of(view).sessions[number - 1][0] for number in ends}
+    if old := next((number for number in ends if is_old(view, number)), 0):
+        at = f"{ends[old]:.0f}"
+        return Chip(tr("Nobody pings {node}'s old session, so it expires at {at} s.", node=names[old], at=at), "amber")
+    times = (tr("{node} at {seconds} s", node=names[number], seconds=f"{end:.0f}") for number, end in ends.items())
     return Chip(tr("Without another ping, sessions expire: {times}.", times=tr(", ").join(times)), "grey")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Any
 
 from consensus_lab.kernel import Address, View
@@ -13,12 +14,15 @@ from consensus_lab.zookeeper.simulation.board.holders import holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     connection_chip,
+    has_restarted,
+    hears_server,
     in_flight,
     is_running,
     past,
     past_without_pings,
     saved_by_server,
     server_of,
+    stand_in,
 )
 from consensus_lab.zookeeper.simulation.board.words import is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
@@ -43,11 +47,14 @@ def tree_board(view: View) -> Board:
         name = _name(path) if _key(path)[:-1] in items else path
         items[_key(path)] = Item(Chip(name)) if exists else Item(Chip(name, "grey", "dashed"), tr("not there"))
     badges = {name: _badge(name, client, server, view) if client else Chip() for name, client in clients.items()}
+    if other := stand_in(view):
+        badges[other] = Chip(tr("all others"), "grey")
     if STORE in view.cast.processes:
         badges[STORE] = _of_store(view.processes.get(STORE), view)
     if not is_running(view, SERVER):
         badges[SERVER] = Chip()
-    tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches))
+    told = Counter(to for each in past(view, SERVER, None) for to, word in each.outcome.sent if isinstance(word, Event))
+    tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches), told)
     legend = (Chip(tr("persistent"), "ink", "hollow"), Chip(tr("ephemeral"), "teal", "hollow"))
     held = [Chip(tr("of the holder"), "green", "solid")] * any(item.chip.look == "solid" for item in items.values())
     missing = [Chip(tr("not there"), "grey", "dashed")] * any(item.chip.tone == "grey" for item in items.values())
@@ -83,14 +90,15 @@ def _item(node: Znode, server: ServerView, view: View) -> Item:
         chip = Chip(chip.text, "green", "solid")
     words = (moment.word[1] for moment in past(view, SERVER))
     shows_version = node.version or any(isinstance(word, SetData) and word.path == node.path for word in words)
-    is_orphan = _is_orphan(node, server, view)
+    whose = tr("another client's") if owner and owner == stand_in(view) else ""
+    whose = whose or (tr("{node}'s old session", node=owner) if _is_orphan(node, server, view) else "")
     details = (
         quoted(node.data) if node.data else "",
         tr("version {version}", version=node.version) if shows_version else "",
         "" if node.is_open else tr("restricted"),
-        tr("{node}'s old session", node=owner) if is_orphan else "",
+        whose,
     )
-    return Item(chip, tr(", ").join(filter(None, details)), None if is_orphan else owner)
+    return Item(chip, tr(", ").join(filter(None, details)), None if whose else owner)
 
 
 def _is_orphan(node: Znode, server: ServerView, view: View) -> bool:
@@ -113,9 +121,8 @@ def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
         return Chip(tr("failed"), "red") if client.recipe_ended.startswith("raised") else Chip(tr("finished"), "grey")
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
-    heard = [
-        moment.word for moment in past_without_pings(view, name) if isinstance(moment.word, Event | Reply | Refused)
-    ]
+    read = (moment.word for moment in past_without_pings(view, name) if moment.before.state is KeeperState.CONNECTED)
+    heard = [word for word in read if isinstance(word, Event | Reply | Refused)]
     if heard and isinstance(heard[-1], Event):
         return Chip(tr("woken"), "amber")
     return _waiting(name, client, server, view) if client.recipe else _last_answer(heard)
@@ -125,9 +132,9 @@ def _waiting(name: Address, client: Any, server: ServerView, view: View) -> Chip
     watched = {path for path, by in (*server.data_watches, *server.child_watches) if by == name}
     nodes = (node for node in server.nodes if node.owner and node.path in watched)
     owners = {server.sessions[node.owner - 1][0] for node in nodes if not _is_orphan(node, server, view)}
-    if len(owners) == 1 and name not in owners:
+    if len(owners) == 1 and owners.isdisjoint((name, stand_in(view))):
         return Chip(tr("waits for {node}", node=owners.pop()), "amber")
-    return Chip(tr("waits"), "amber") if watched and not client.view.pending else Chip()
+    return Chip(tr("waits"), "amber") if (watched or client.view.watches) and not client.view.pending else Chip()
 
 
 def _last_answer(heard: list[Any]) -> Chip:
@@ -153,10 +160,13 @@ def _of_store(store: Any, view: View) -> Chip:
 
 
 def _note(view: View, server: ServerView) -> Chip:
-    """The count of all events lets a herd be compared with a queue."""
+    if SERVER not in view.processes and view.cast.parameters.get("bare"):
+        return Chip(tr("This run has no disk. A real server would keep its nodes in a crash."), "amber")
     if SERVER not in view.processes:
         return Chip(tr("The server is down. This tree is what its disk holds."), "grey")
     for name in (name for name in client_names(view) if is_stale(view, name)):
+        if getattr(view.processes[name], "state", None) is KeeperState.EXPIRED_SESSION:
+            return Chip(tr("{node} was told that its session has expired, but its program goes on.", node=name), "red")
         if is_election(holding(view, name)):
             return Chip(tr("{node} still believes that it leads, but its session has expired.", node=name), "red")
         return Chip(tr("{node} has lost the lock with its session, and does not know that.", node=name), "red")
@@ -165,7 +175,19 @@ def _note(view: View, server: ServerView) -> Chip:
     for name, _, word in in_flight(view):  # this pause has come too late to keep the lock
         if isinstance(word, Delete) and not is_running(view, name) and parent_of(word.path) in holding(view, name):
             return Chip(tr("{node} has already sent the Delete of its node.", node=name), "grey")
-    if server.expired and getattr(view.processes[SERVER], "bare", False):
+    return _of_run(view, server)
+
+
+def _of_run(view: View, server: ServerView) -> Chip:
+    """How the run differs from a real one; or else the count of events, which lets a herd be compared with a queue."""
+    is_bare = view.cast.parameters.get("bare")
+    if server.expired and getattr(view.processes[SERVER], "expires_at_will", False):
         return Chip(tr("This run has no clocks or pings, so even a healthy session can expire."), "grey")
+    if is_bare and any(is_running(view, name) and not hears_server(view, name) for name in client_names(view)):
+        return Chip(tr("In this run no client hangs up. A real one would, before its session expires."), "grey")
+    if other := stand_in(view):
+        return Chip(tr("{node} makes the requests of all other clients, under their names.", node=other), "grey")
     events = sum(moment.outcome.events for moment in past(view, SERVER, 1))
+    if events and has_restarted(view):
+        return Chip(tr("Events since the server's restart: {count}", count=events), "grey")
     return Chip(tr("Events so far: {count}", count=events), "grey") if events else Chip()

@@ -13,6 +13,7 @@ from consensus_lab.zookeeper.simulation.board.calls import calls_in
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     connection_chip,
+    is_running,
     past,
     past_without_pings,
     server_of,
@@ -51,6 +52,8 @@ def watches_board(view: View) -> Board:
     if client:
         is_unaware = client.state is KeeperState.CONNECTED and name not in dict(server_of(view).connected)
         badges[name] = Chip(tr("not connected"), "amber") if is_unaware else connection_chip(client.state)
+    if not is_running(view, SERVER):
+        badges[SERVER] = Chip()
     return Board(badges, Tree(items))
 
 

@@ -45,7 +45,7 @@ def reason(error: str) -> str:
     reasons = {
         "NONODE": tr("there is no such node"),
         "NODEEXISTS": tr("the node exists already"),
-        "BADVERSION": tr("the version has changed"),
+        "BADVERSION": tr("the version does not match"),
         "NOAUTH": tr("the access rights forbid it"),
         "NOTEMPTY": tr("the node has children"),
         "NOCHILDRENFOREPHEMERALS": tr("an ephemeral node cannot have children"),

@@ -1,0 +1,103 @@
+"""The boards of the election, ZAB and ZooKeeper after restarts, lost connections and pauses."""
+
+import pytest
+
+from consensus_lab.sim import Submit, World
+from consensus_lab.sim.faults import Crash, Recover
+from consensus_lab.zookeeper.recipes.locks import WriteLock
+from consensus_lab.zookeeper.simulation.board.tree import tree_board
+from consensus_lab.zookeeper.simulation.called import Caller
+from consensus_lab.zookeeper.simulation.cast import cast
+from consensus_lab.zookeeper.simulation.claims import sessions_that_live
+from consensus_lab.zookeeper.simulation.messages import Create, CreateMode
+from tests.board.test_after_faults import all_said, badges, free, labels, scenes
+from tests.board.what_if.every_fault import Proof, branch_at, inject
+from tests.board.what_if.test_branches import branch, gone_on
+from tests.board.whole_picture import flaws
+
+
+def notes(deck):
+    return " ".join(scene.board.note.text for scene in scenes(deck))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("story", "at", "node"),
+    [("election/groups", 3, "n1"), ("zab/crash-in-synchronization", 5, "n1"), ("zookeeper/processors", 5, "c1")],
+)
+def test_a_quick_restart_is_told_truly(story, at, node):
+    proof = Proof(story)
+    proof.try_out(branch_at(proof.story, at), at, (Crash(node), Recover(node)))
+    assert proof.failures == []
+
+
+def test_on_a_branch_of_the_checkers_cast_only_silent_sessions_expire():
+    deck = free("zookeeper:lock", 18, bare="yes")
+    assert set(badges(deck).values()) == {"finished"}
+    assert "expire" not in all_said(deck)
+    inject(deck, "pause c2")
+    assert sessions_that_live(gone_on(deck, 3).world(deck.last)) & {1, 2, 3} == {1, 3}
+
+
+def test_a_star_does_not_vanish_without_a_word():
+    assert "c1 is done with the lock, but" in all_said(free("zookeeper:lock", 4, "crash zk", 2))
+    assert "gave c1 the lock is lost" in all_said(branch("zookeeper/fencing", 5, "reset c1 -> zk", rounds=0))
+
+
+def test_a_holder_that_was_told_of_its_expiry_is_not_called_unaware():
+    deck = free("zookeeper:slow-lock", 4, "fire zk Expire(1)", 8)
+    assert "c1 was told that its session has expired" in notes(deck)
+
+
+def test_an_old_session_has_a_bar_and_expires_under_its_own_name():
+    deck = branch("zookeeper/buckets", 3, "recover c2", rounds=1)
+    assert "c2's old session" in deck.scene(deck.last).board.body.rows
+    assert flaws(deck.slide(deck.last)) == []
+    assert "c1's session expires and c2's old session expires" in all_said(gone_on(deck, 3))
+
+
+def test_the_nodes_of_the_graders_other_clients_are_not_those_of_c2():
+    world = World.of(cast(2, recipe=WriteLock, caller=Caller))
+    world = world.take(Submit("c2", Create("/c9__lock__", mode=CreateMode.EPHEMERAL)))
+    board = tree_board(world.take(next(each for each in world.moves() if each.verb == "deliver")))
+    assert [(item.owner, item.detail) for item in board.body.items.values()] == [(None, "another client's")]
+
+
+def test_an_observer_is_not_said_to_vote():
+    deck = branch("election/observer", 1, "recover n3", rounds=12)
+    assert "n4 cannot vote" in all_said(deck)
+    assert not any(words in all_said(deck) for words in ("n4 changes its vote", "vote of n4"))
+    assert "Follow" in labels(deck)
+
+
+def test_paused_followers_are_no_quorum():
+    assert "n3 has lost its quorum" in notes(free("election", 8, "pause n1", "pause n2"))
+
+
+def test_zab_explains_a_star_without_a_quorum_and_a_zxid_without_a_write():
+    deck = branch("zab/trunc", 1000, rounds=3)
+    inject(deck, "partition n2 | n1 n3")
+    assert "n2 has lost its quorum" in notes(deck)
+    deck = branch("zab/forwarded-from-newleader-on", 0, "crash n2", rounds=12)
+    inject(deck, "recover n2")
+    inject(gone_on(deck, 10), "crash n3")
+    assert "The zxid 1.0 in a vote is no write" in notes(gone_on(deck, 3))
+
+
+def test_a_request_of_an_expired_session_is_ignored():
+    deck = free("zookeeper:lock", "partition c1 | zk c2 c3", 16, "heal all", 3)
+    assert "The server ignores what c1 sent" in all_said(deck)
+
+
+def test_an_event_on_an_old_connection_wakes_nobody():
+    deck = free("zookeeper:barrier", 2, "pause zk", 1, "resume zk", 3)
+    assert "The event for c2 and c3 cannot arrive now" in all_said(deck)
+    assert "woken" not in badges(deck).values()
+
+
+def test_a_watch_that_ends_with_its_session_does_not_fire():
+    deck = branch("zookeeper/one-node-as-a-lock", 3, "partition c3 | c1 c2 zk", rounds=1)
+    inject(deck, "heal all")
+    inject(gone_on(deck, 10), "partition zk | c1 c2 c3")
+    assert "an ephemeral node is deleted" in all_said(gone_on(deck, 3))
+    assert "fire" not in notes(deck)
