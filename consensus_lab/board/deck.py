@@ -10,7 +10,15 @@ from typing import NamedTuple
 from consensus_lab.board.changes import with_changes
 from consensus_lab.board.passing_time import idle_sentence, next_timer
 from consensus_lab.board.rounds import LATE, Round, Sorter, content_of
-from consensus_lab.board.scenes import Split, arrows_of, lost_with_connection, scene_of, with_blocked, with_split
+from consensus_lab.board.scenes import (
+    Split,
+    alarm_of,
+    arrows_of,
+    lost_with_connection,
+    scene_of,
+    with_blocked,
+    with_split,
+)
 from consensus_lab.board.sentences import joined, sentence_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
@@ -211,7 +219,8 @@ class Deck:
             board = with_changes(self._board(at - 1), self._board(at)) if at else self._board(at)
             cursor, sound = self.cursor_of(at), self.telling.sound
             is_sound = 0 < cursor <= len(sound) and sound[cursor - 1].world is world
-            scene = scene_of(board, world, arrows, is_sound, timer=self.timer(at))
+            alarm = "" if is_sound else alarm_of(world, self.steps[:cursor])
+            scene = scene_of(board, world, arrows, alarm, timer=self.timer(at))
             self._scenes[at] = with_split(scene, self.telling.splits, cursor)
         return self._scenes[at]
 

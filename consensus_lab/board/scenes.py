@@ -17,22 +17,23 @@ from consensus_lab.kernel.picture import Board, Chip, Grid
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
-from consensus_lab.sim.faults import Drop, Reset
+from consensus_lab.sim.faults import Drop, Reset, Wipe
 
 Split = tuple[int, tuple[tuple[Address, ...], ...]]
 """The number of steps before a partition, and its sides. Without sides it is the end of one."""
 FOREMOST = "Agreement AC1 ATOMIC SameLog ALONE ONE Durable Linearizable Validity Learned P2 P2a P2b"
 """An alarm names first what protocols promise their users, and then the steps of the proofs, the last step first."""
+BY_DISKS = ("AC3", "Learned", "Chosen")
+"""These look for votes on the disks. After a disk is lost, their claims in words would deny a vote that was cast."""
 
 
-def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], is_sound: bool = False, timer: str = "") -> Scene:
-    """The picture of a world. `is_sound`: it is known to violate no invariant."""
+def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: str = "", timer: str = "") -> Scene:
+    """The picture of a world."""
     rows = board.body.rows if isinstance(board.body, Grid) else ()
     drawn = [node for node in world.cast.addresses if node in board.badges or node in rows]
     cards = tuple(_card(world, node, board.badges.get(node, Chip())) for node in drawn)
     cuts = frozenset(link for link, _ in world.network.cuts)
     arrows = tuple(arrow for arrow in arrows if not _is_inside_a_client(arrow, world))
-    alarm = "" if is_sound else _alarm(world)
     return Scene(board, cards, arrows, cuts, _sides(world.cast.addresses, cuts), alarm, timer)
 
 
@@ -97,7 +98,7 @@ def timer_in_words(scene: Scene) -> str:
     return scene.timer and tr("◷ next timer: {timer}", timer=scene.timer)
 
 
-def _alarm(world: World) -> str:
+def alarm_of(world: World, past: Sequence[WorldStep]) -> str:
     """The most important violated invariant in words, its witness, and at the end the names of all."""
     rank = {name: place for place, name in enumerate(FOREMOST.split())}
     violations = sorted(world.violations(), key=lambda each: rank.get(each.invariant.name, len(rank)))
@@ -105,7 +106,10 @@ def _alarm(world: World) -> str:
         return ""
     claim, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
     names = tr(", ").join(each.invariant.name for each in violations)
-    return tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why.rstrip(".。"), names=names)
+    why = why.rstrip(".。")
+    if violations[0].invariant.name in BY_DISKS and any(isinstance(step.choice, Wipe) for step in past):
+        return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
+    return tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
 
 
 def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: World) -> tuple[Arrow, ...]:

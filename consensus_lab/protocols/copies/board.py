@@ -68,6 +68,8 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
         case OtherOverdue():
             yield step.fact("{who} {who:has|have} waited in vain.")
+            if getattr(step.old, "writing", None) == step.new.version:
+                yield fact("The write of {value} is not undone.", RESULT, value=step.new.version.value)
     yield from _of_copies(step)
 
 

@@ -53,8 +53,11 @@ def _promised(step: Arrival) -> Iterator[Fact]:
             value=brief(vote.value),
             ballot=brief(vote.ballot),
         )
-    if step.old.ballot > ballot or step.old.state is m.State.IDLE:
+    is_complete = step.old.promise_quorum.reached(step.old.promises)
+    if step.old.ballot > ballot or (step.old.state is m.State.IDLE and not is_complete):
         yield step.fact("{who} {who:has|have} given up that ballot.", DETAIL)
+    elif step.sender in step.old.promises and step.old == step.new:
+        yield step.fact("{who} {who:counts|count} each acceptor only once.", RESULT)
     for proposal in step.sends(m.Accept):
         yield step.fact("Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(proposal.message.value))
     if step.old.state is m.State.PREPARING and step.new.state is m.State.IDLE:
