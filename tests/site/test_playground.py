@@ -68,6 +68,9 @@ def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tm
     board.find(".lab-line").send_keys("<u>饺子</u>", Keys.ENTER)
     board.said(".tp-caption", "<u>饺子</u>")
     assert board.texts("u") == []
+    board.find(".lab-experiments [data-key=add]").click()
+    browser.switch_to.active_element.send_keys("sushi", Keys.ENTER)
+    board.until(lambda: board.choices[-1] == "submit p3 Propose(sushi)")
     choices = board.choices
 
     switch_to(board, "zookeeper")

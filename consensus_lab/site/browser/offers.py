@@ -47,7 +47,9 @@ def experiments_in(start: World, way: Sequence[WorldStep]) -> Json:
     nodes = {node: node for node in receivers(world)}
     if added := newcomer(world.cast):
         nodes[added] = tr("{node} (new)", node=added)
+    asks = not world.requests and any(each.name == "add" and not each.refusal for each in possible)
     return {
+        "newcomer": added if asks else None,  # the proposer for whose value "add" asks
         "experiments": {each.name: each.text for each in possible},
         "receivers": nodes,
         "examples": examples(world.cast),

@@ -33,14 +33,23 @@
       if (await this.laboratory.change({ ask: "experiment", text, node: this.node.value })) this.line.value = "";
     }
 
-    show({ receivers, examples, experiments }) {
+    // A proposer keeps its first value, so a new one is asked for that at once: a value typed later would need yet another.
+    tryOut(text) {
+      if (text !== "add" || !this.newcomer) return this.laboratory.change({ ask: "experiment", text });
+      this.node.value = this.newcomer;
+      this.line.focus();
+      this.laboratory.say(lab.tr("Type the value of the new proposer, and press Enter."));
+    }
+
+    show({ receivers, examples, experiments, newcomer }) {
+      this.newcomer = newcomer;
       const takes = Object.keys(receivers).length > 0, many = takes && examples.length > 1 ? examples : [];
       this.form.hidden = !takes;
       this.box.hidden = !takes && !Object.keys(experiments).length;
       this.line.placeholder = examples[0] ?? "";
       listIn(this.node, receivers, (node) => new Option("", node));
       listIn(this.examples, Object.fromEntries(many.map((text) => [text, text])), (text) => lab.action("", "", () => { this.line.value = text; this.line.focus(); }));
-      listIn(this.experiments, experiments, (text) => lab.action("", "", () => this.laboratory.change({ ask: "experiment", text })));
+      listIn(this.experiments, experiments, (text) => lab.action("", "", () => this.tryOut(text)));
     }
   }
 
