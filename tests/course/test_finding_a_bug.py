@@ -5,10 +5,12 @@ import re
 import subprocess
 import sys
 import textwrap
+from collections import defaultdict
 from pathlib import Path
 
 import pytest
 
+from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.again.stored import store, stored
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.grading.lessons import find_lesson
@@ -16,6 +18,8 @@ from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.workbook import start
 from consensus_lab.protocols.atomic_commit import cast
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.widgets.why import _last_step
 
 PAGE = Path(__file__).parents[2] / "site/pages/finding-a-bug.md"
 TIMER = "Question())\n            ctx.set_timer(Overdue(), WAIT_FOR_ANSWER)"
@@ -102,6 +106,22 @@ def test_a_storm_and_a_script_leave_their_case(tmp_path, monkeypatch, judge):
     assert "ATOMIC" in pickle.loads(case)().verdict.sentence
     file.write_text(right)
     assert "no longer fails" in pickle.loads(case)().verdict.sentence
+
+
+@pytest.mark.long
+def test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print(tmp_path, capfd):
+    book = start(find_lesson("20"), tmp_path / "20_commit")
+    file, right = book.exercise, book.lesson.read("solution.py")
+    file.write_text(with_line(right.replace(TIMER, "Question())"), 'print("overdue")'))
+    session = LearnSession(book, book.lesson.exercise(2))
+    session.grade()
+    session.press("d", lambda question: True)
+    assert_shows(")lose_patience() ... (Pdb)", capfd.readouterr().out)
+
+    (trace,) = file.parent.glob("*/Loss*.trace")
+    step = int(re.search(r"^ *(\d+) .*fire s2 Overdue", trace.read_text(), re.MULTILINE)[1])
+    shown = _last_step(open_session(str(trace), step=step), defaultdict(str))
+    assert shown[-1].plain == "> s2: overdue"
 
 
 def test_what_a_report_leaves_out_is_counted():
