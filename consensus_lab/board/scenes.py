@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import permutations
+from itertools import pairwise, permutations
 from typing import Any
 
 from consensus_lab.board.default import role_of
@@ -23,8 +23,10 @@ Split = tuple[int, tuple[tuple[Address, ...], ...]]
 """The number of steps before a partition, and its sides. Without sides it is the end of one."""
 FOREMOST = "Agreement AC1 ATOMIC SameLog ALONE ONE Durable Linearizable Validity Learned P2 P2a P2b"
 """An alarm names first what protocols promise their users, and then the steps of the proofs, the last step first."""
-BY_DISKS = ("AC3", "Learned", "Chosen")
+BY_DISKS = ("AC3", "Learned", "Chosen", "P2c")
 """These look for votes on the disks. After a disk is lost, their claims in words would deny a vote that was cast."""
+NEED_DISKS = ("NO-DIRTY-READ",)
+"""These cannot be judged after such a loss: the only trace of a commit may be gone."""
 
 
 def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: str = "", timer: str = "") -> Scene:
@@ -102,12 +104,16 @@ def alarm_of(world: World, past: Sequence[WorldStep]) -> str:
     """The most important violated invariant in words, its witness, and at the end the names of all."""
     rank = {name: place for place, name in enumerate(FOREMOST.split())}
     violations = sorted(world.violations(), key=lambda each: rank.get(each.invariant.name, len(rank)))
+    has_lost = bool(violations) and any(
+        isinstance(step.choice, Wipe) and earlier.world.journal(step.choice.node) for earlier, step in pairwise(past)
+    )
+    violations = [each for each in violations if not (has_lost and each.invariant.name in NEED_DISKS)]
     if not violations:
         return ""
     claim, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
     names = tr(", ").join(each.invariant.name for each in violations)
     why = why.rstrip(".。")
-    if violations[0].invariant.name in BY_DISKS and any(isinstance(step.choice, Wipe) for step in past):
+    if violations[0].invariant.name in BY_DISKS and has_lost:
         return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
     return tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
 

@@ -37,7 +37,7 @@ def _row(view: View, me: Address, process: Any, promise: type) -> Iterator[tuple
         yield VOTE, not_on_disk(yes)
     elif state in ("READY", "PRECOMMIT") or any(isinstance(record, promise) for record in view.journal(me)):
         yield VOTE, yes
-    elif any(each.role == "coordinator" and me in _votes(each) for each in view.processes.values()):
+    elif any(each.role == "coordinator" and _has_yes(each, me) for each in remembered(view).values()):
         yield VOTE, Chip(tr("yes, forgotten"), "amber")
     elif state == "ABORT":
         yield VOTE, not_on_disk(no) if waiting else no
@@ -81,6 +81,12 @@ def _votes(coordinator: Any) -> frozenset[Address]:
     """In Paxos Commit a coordinator keeps the votes as an acceptor does."""
     accepted = getattr(coordinator, "accepted", None)
     return frozenset(accepted.value if accepted else coordinator.votes)
+
+
+def _has_yes(coordinator: Any, me: Address) -> bool:
+    """A crash loses the counted votes. Then only what the coordinator has concluded from them shows them."""
+    votes = _votes(coordinator)
+    return me in votes if votes else coordinator.state.name in ("PRECOMMIT", "RECOVERING", "COMMIT")
 
 
 def _on_disk(view: View, processes: dict[Address, Any], rows: tuple[Address, ...]) -> Chip:
@@ -174,7 +180,7 @@ def overtaken(step: Arrival, *kinds: type) -> Iterator[Fact]:
     """Only an undecided node sends these kinds, but the board may show its outcome by the time they arrive."""
     sender: Any = step.before.processes.get(step.sender)
     if isinstance(step.message, kinds) and sender and sender.state.name in ("COMMIT", "ABORT", "DONE"):
-        yield step.fact("In the meantime, {senders} {senders:has|have} decided.")
+        yield step.fact("By now, {senders} {senders:has|have} decided.")
 
 
 def _unaware(step: Arrival) -> Iterator[Fact]:

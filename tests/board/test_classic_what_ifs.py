@@ -57,6 +57,21 @@ def test_a_paused_leader_is_not_shown_with_a_lease():
     assert badges(free("multi-paxos", 9, "pause s1", 6, reads="lease"))["s1"] == "‖ ★ leads"
 
 
+def test_a_leader_that_wakes_up_is_not_shown_with_its_old_lease():
+    shown = badges(free("multi-paxos", 9, "pause s1", 6, "resume s1", reads="lease"))
+    assert (shown["s1"], shown["s2"]) == ("★ leads", "★ lease")
+
+
+def test_a_lost_disk_does_not_make_an_earlier_read_dirty():
+    deck = free("transactions", "pause t2", 12, "resume t2", 8, "crash store", "wipe store")
+    assert len(deck.world(deck.last).violations()) == 2
+    assert deck.scene(deck.last).alarm.endswith("[WHOLE]")
+
+
+def test_a_decision_on_disk_shows_a_forgotten_yes():
+    assert "yes, forgotten" in cells(free("two-phase-commit", 4, "crash coordinator", "crash p1", "wipe p1"))
+
+
 def test_a_counted_yes_does_not_become_a_no_with_a_lost_disk():
     assert "yes, forgotten" in cells(free("two-phase-commit", 3, "crash p1", "wipe p1", "recover p1"))
 
@@ -68,7 +83,8 @@ def test_a_counted_yes_does_not_become_a_no_with_a_lost_disk():
         ("paxos", [10, "crash a1", "wipe a1", "crash a2", "wipe a2"], "no longer show that blue was chosen"),
         ("voting", [2, "duplicate p1 -> a2 Accept", 4], "not count a vote twice"),
         ("copies", [3, "pause right", 2, "resume right", 6], "ignores a late answer"),
-        ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "In the meantime, the coordinator has decided"),
+        ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "By now, the coordinator has decided"),
+        ("multi-paxos", [9, "partition s3 | s1 s2 c1 c2", 20], "s3 has waited too long for promises"),
         ("transactions", [12], "runs the waiting statement of t1"),
     ],
 )

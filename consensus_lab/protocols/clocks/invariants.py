@@ -30,7 +30,7 @@ def clock(view: View) -> str | None:
 def order(view: View) -> str | None:
     for (me, one), (other, two) in combinations(replicas(view).items(), 2):
         if any(mine != theirs for mine, theirs in zip(one.log, two.log, strict=False)):
-            return f"{me} and {other} have run the commands in different orders"
+            return f"{me} and {other} have different commands at the same place in their logs"
     return None
 
 

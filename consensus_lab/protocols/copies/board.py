@@ -65,7 +65,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case Read():
             yield step.fact("A client reads at {who}.")
         case OtherOverdue() if step.sends(Put):
-            yield step.fact("{who} {who:has|have} heard no confirmation, and {who:sends|send} the value again.")
+            yield step.fact("{who} cannot tell whether the other copy is up to date, and {who:tries|try} again.")
         case OtherOverdue():
             yield step.fact("{who} {who:has|have} waited in vain.")
             if getattr(step.old, "writing", None) == step.new.version:

@@ -7,10 +7,12 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos.messages import Command, Returned, State, in_short
 from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say
+from consensus_lab.protocols.multi_paxos.server import PATIENCE
 
 __all__ = ["WORDING", "board", "phase", "say"]
 
@@ -79,11 +81,17 @@ def _command(command: Command, look: Look) -> Chip:
     return Chip(in_short(command), tone_of(in_short(command), "teal"), look)
 
 
+def _is_stalled(view: Any, me: Address) -> bool:
+    """Whether a leader is paused, or has just woken up: it has set no timer for as long as its followers wait."""
+    machine = getattr(view, "machines", {}).get(me)
+    longest = PATIENCE[0] * MICROSECOND
+    return machine is not None and (machine.paused or all(view.now - each.since > longest for each in machine.timers))
+
+
 def _of_server(view: View, me: Address, server: Any) -> Chip:
-    """A paused leader does not notice the end of its lease, so its memory is no evidence of one."""
+    """A stalled leader has not noticed the end of its lease, so its memory is no evidence of one."""
     if server.state is State.LEADING:
-        is_paused = hasattr(view, "machines") and view.machines[me].paused
-        has_lease = hasattr(server, "holds_lease") and server.holds_lease() and not is_paused
+        has_lease = hasattr(server, "holds_lease") and server.holds_lease() and not _is_stalled(view, me)
         return Chip(tr("★ lease") if has_lease else tr("★ leads"))
     if server.state is State.PREPARING:
         return Chip(tr("tries {ballot}", ballot=brief(server.ballot)), "amber")

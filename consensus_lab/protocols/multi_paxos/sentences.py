@@ -25,7 +25,7 @@ def phase(message: Any) -> str | None:
 def _of_step(step: Arrival) -> Iterator[Fact]:
     yield from (*_of_clients(step), *_of_phase_1(step), *_of_phase_2(step), *_of_heartbeats(step), *refusal(step))
     if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
-        yield step.fact("{who} {who:is|are} still bound by a lease.")
+        yield step.fact("{who} must wait, as a lease may still be running.")
 
 
 def _of_clients(step: Arrival) -> Iterator[Fact]:
@@ -58,7 +58,10 @@ def result_of(request: m.Request, reply: m.Reply) -> str:
 def _of_phase_1(step: Arrival) -> Iterator[Fact]:
     match step.message:
         case m.LeaderSilent():
-            yield step.fact("{who} {who:has|have} heard from no leader for a while.")
+            if step.old.state is m.State.PREPARING:
+                yield step.fact("{who} {who:has|have} waited too long for promises.")
+            else:  # the heartbeats of a lower ballot may have arrived, but they do not count
+                yield step.fact("{who} {who:has|have} heard from no current leader for a while.")
             if step.new.ballot != step.old.ballot:
                 yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
         case m.Prepare(ballot) if is_outdated(step):
@@ -111,12 +114,12 @@ def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
         case m.LeaseEnds() if step.old.holds_lease() and not step.new.holds_lease():
             yield step.fact("{who} no longer {who:holds|hold} a lease, and must ask a quorum before each read.")
         case m.LeaseEnds():
-            yield step.fact("An earlier lease of {who} runs out.", DETAIL)
+            yield step.fact("A lease timer runs out at {who}.", DETAIL)
         case m.GrantEnds():
             yield step.fact("{who} {who:is|are} no longer bound by a lease, and may promise a new ballot.")
         case m.Confirm():
             yield step.fact("{senders} asks {who} whether {leader} still leads.", leader=step.sender)
-        case m.Confirmed() if is_outdated(step):
+        case m.Confirmed(ballot) if is_outdated(step) or step.old.ballot != ballot or not step.old.leads:
             yield step.fact("{who} {who:gets|get} an outdated confirmation from {senders}.")
         case m.Confirmed():
             yield step.fact("{senders} {senders:confirms|confirm} that {leader} still leads.", leader=step.to)
@@ -129,7 +132,7 @@ def _of_results(before: View, after: View) -> Iterator[Fact]:
         old = earlier.get(who, new)
         if old.state is not new.state is m.State.LEADING:
             yield fact("Now {who} {who:leads|lead}.", RESULT, who=who)
-        elif new.state is not old.state is m.State.LEADING:
+        elif new.state is not old.state is m.State.LEADING and new.seen > old.ballot:
             yield fact("{who} {who:has|have} heard of a higher ballot, and {who:steps|step} down.", RESULT, who=who)
         if new.applied == old.applied + 1:
             yield fact("{who} {who:applies|apply} slot {slot}.", RESULT, who=who, slot=new.applied)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import CLIENT, View
+from consensus_lab.kernel import CLIENT
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
 from consensus_lab.language.sentences import tr
@@ -55,13 +55,15 @@ def _promised(step: Arrival) -> Iterator[Fact]:
         )
     is_complete = step.old.promise_quorum.reached(step.old.promises)
     if step.old.ballot > ballot or (step.old.state is m.State.IDLE and not is_complete):
-        yield step.fact("{who} {who:has|have} given up that ballot.", DETAIL)
+        yield step.fact("{who} no longer {who:works|work} on that ballot.", DETAIL)
     elif step.sender in step.old.promises and step.old == step.new:
         yield step.fact("{who} {who:counts|count} each acceptor only once.", RESULT)
+    elif is_complete and vote and vote.value != getattr(step.old.proposal, "value", None):
+        yield step.fact("{senders} {senders:answers|answer} too late to count.", RESULT)
     for proposal in step.sends(m.Accept):
         yield step.fact("Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(proposal.message.value))
     if step.old.state is m.State.PREPARING and step.new.state is m.State.IDLE:
-        yield step.fact("No vote is reported, so {who} {who:has|have} nothing to propose.", RESULT)
+        yield step.fact("The first quorum reports no vote, so {who} {who:has|have} nothing to propose.", RESULT)
 
 
 def is_outdated(step: Arrival) -> bool:
@@ -117,7 +119,7 @@ def refusal(step: Arrival) -> Iterator[Fact]:
 
 def _of_learners(step: Arrival) -> Iterator[Fact]:
     match step.message:
-        case m.Accepted(_, value) if _chosen_at(step.before, step.to) != value == _chosen_at(step.after, step.to):
+        case m.Accepted(_, value) if _learns_by_votes(step, value):
             yield step.fact(
                 "{who} {who:counts|count} enough votes, and {who:learns|learn} that {value} is chosen.",
                 value=brief(value),
@@ -135,8 +137,11 @@ def _of_learners(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:asks|ask} {who} to find out what is chosen.")
 
 
-def _chosen_at(view: View, node: str) -> Any:
-    return getattr(view.processes.get(node), "chosen", None)
+def _learns_by_votes(step: Arrival, value: Any) -> bool:
+    """In the round of a vote, a learner may also hear the value from another node."""
+    old: Any = step.before.processes.get(step.to, step.old)
+    new: Any = step.after.processes.get(step.to, step.new)
+    return bool(old.chosen != value == new.chosen and any(map(new.accept_quorum.reached, new.votes.values())))
 
 
 def newly_chosen(before: Sequence[Any], after: Sequence[Any]) -> Iterator[Fact]:

@@ -62,7 +62,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
                 else "An answer arrives when the caller is no longer waiting.",
                 seat=step.message.seat,
             )
-        case AnswerOverdue():
+        case AnswerOverdue(seat) if seat == step.old.waiting_for:
             yield step.fact("{who} {who:has|have} waited in vain.")
 
 

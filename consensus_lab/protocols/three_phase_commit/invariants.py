@@ -15,7 +15,7 @@ from consensus_lab.protocols.three_phase_commit.messages import Commit, State
 from consensus_lab.protocols.three_phase_commit.participant import Participant
 
 
-@invariant("NB", "nobody commits while a running participant is in doubt")
+@invariant("NB", "nobody commits while a live participant is in doubt")
 def nonblocking(view: View) -> str | None:
     """A participant is uncertain if it voted yes and does not know that all did.
 

@@ -31,7 +31,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:reports|report} the known votes to {who}.")
             for proposal in step.sends(m.Accept):
                 for node in sorted(step.new.participants - proposal.message.value):
-                    yield step.fact("The first majority knows no yes from {what}, which counts as no.", what=node)
+                    yield step.fact("The first majority's latest votes lack a yes from {what}.", what=node)
         case m.Accept():
             yield step.fact("{senders} {senders:asks|ask} {who} to accept the reported votes.")
         case m.Accepted():
