@@ -28,9 +28,13 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
         facts = [fact("For {time}, only heartbeats are sent.", time=time)]
     else:
         facts = [fact("For {time}, nothing new happens.", time=time)]
-    for node, sent in timed:
-        if not is_heartbeat(sent.message):
-            facts.append(fact("{who} {who:keeps|keep} sending {what}.", who=node, what=type(sent.message).__name__))
+    repeats = [(node, type(sent.message).__name__, sent.to) for node, sent in timed if not is_heartbeat(sent.message)]
+    often = {each[:2] for each in repeats if repeats.count(each) > 1}
+    for node, what, _ in repeats:
+        if (node, what) in often:
+            facts.append(fact("{who} {who:keeps|keep} sending {what}.", who=node, what=what))
+        else:
+            facts.append(fact("{who} {who:sends|send} {what} again.", who=node, what=what))
     facts += [fact("No heartbeat from {senders} gets through to {who}.", senders=node, who=to) for node, to in dead]
     return told(facts)
 

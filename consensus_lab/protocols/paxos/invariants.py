@@ -58,7 +58,15 @@ def validity(view: View) -> str | None:
     strange = [proposal for proposal in chosen(view) if proposal.value not in wanted]
     if strange and not view.undisturbed and any(may_have_crashed(view, proposer) for proposer in proposers(view)):
         return None  # a script or a viewer may have asked it for this value, and the crash has left no trace of that
+    if strange and not view.cast.requests and not view.undisturbed:
+        strange = [proposal for proposal in strange if is_remembered(view, proposal.value)]
     return next((f"{show(proposal)} was chosen, and no client proposed it" for proposal in strange), None)
+
+
+def is_remembered(view: View, value: object) -> bool:
+    """Whether the first proposer of a value still has that proposal. If not, it may have lost its wish and its disk."""
+    first = min((vote for _, vote in votes(view) if vote.value == value), key=lambda vote: vote.ballot)
+    return getattr(view.processes.get(first.ballot.proposer), "proposal", None) == first
 
 
 def may_have_crashed(view: View, proposer: Address) -> bool:

@@ -20,7 +20,7 @@ from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
 from consensus_lab.scenarios.free_run import free_run
-from consensus_lab.scenarios.further_requests import requests_for
+from consensus_lab.scenarios.further_requests import picker_after, requests_for
 from consensus_lab.scenarios.saved_scenario import scenario_text
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
@@ -93,7 +93,8 @@ class LiveStory:
         """The narration is about the story's own rules and cast. With others it is left out."""
         if not self.edits and not any(origin):
             return telling_of(self.story)
-        return Telling(scenario.title, board=scenario.board, picker=scenario.picker())
+        picker = scenario.picker() if origin.trial or origin.fresh else picker_after(self.story)
+        return Telling(scenario.title, board=scenario.board, picker=picker)
 
     def _repeat(
         self, scenario: Scenario, taken: Sequence[Taken], tell: Callable[[Json], None] = lambda progress: None
