@@ -75,7 +75,10 @@ def _fresh(world: World, address: Address, number: int, words: Any) -> Iterator[
 
 
 def picker_after(performance: Performance) -> Picker:
-    """The picker of a story's branches. If the script names requests, it leaves out those that it never makes."""
+    """The picker of a story's branches. If the script names requests, it leaves out the other ones of the cast.
+
+    But a node for which it names none keeps those that it gets in the story, as the rivals in a storm do.
+    """
     scenario = performance.scenario
     script, picker = getattr(scenario.script, "__self__", None), scenario.picker()
     lines = [beat.text.split(maxsplit=2) for beat in script.beats] if isinstance(script, TextScript) else []
@@ -83,7 +86,8 @@ def picker_after(performance: Performance) -> Picker:
     if named and isinstance(picker, Seeded):
         picker.unasked = tuple(
             (to, request)
-            for to, request in performance.end.requests
+            for to, request in scenario.cast.requests
+            if any(to == node for node, _ in named) or (to, request) in performance.end.requests
             if not any(to == node and (not text or means(text, request)) for node, text in named)
         )
     return picker
