@@ -119,9 +119,10 @@ def test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print(tmp_path,
     assert_shows(")lose_patience() ... (Pdb)", capfd.readouterr().out)
 
     (trace,) = file.parent.glob("*/Loss*.trace")
-    step = int(re.search(r"^ *(\d+) .*fire s2 Overdue", trace.read_text(), re.MULTILINE)[1])
-    shown = _last_step(open_session(str(trace), step=step), defaultdict(str))
-    assert shown[-1].plain == "> s2: overdue"
+    views = (_last_step(open_session(str(trace), step=step), defaultdict(str)) for step in range(1, 30))
+    told, printed = next(lines for lines in views if len(lines) > 1)
+    assert "lose_patience" in told.plain
+    assert re.fullmatch(r"> s\d: overdue", printed.plain)
 
 
 def test_what_a_report_leaves_out_is_counted():
