@@ -208,6 +208,8 @@ def _of_losses(lost: Sequence[Drop], arrivals: Sequence[Arrival], after: World) 
 
 def _of_disk(before: World, step: WorldStep, style: Style) -> Iterator[Fact]:
     """Which records reach the disk in a sync or at the last moment before a crash, and which the crash loses."""
+    if isinstance(step.choice, Wipe) and getattr(before.cast.processes[step.choice.node], "has_data", bool)():
+        yield fact("A backup gives {who} the data from the start of this run.", RESULT, who=step.choice.node)
     if not isinstance(step.choice, Crash | Sync):
         return
     who = step.choice.node
@@ -304,7 +306,7 @@ def _of_link(fault: Cut | Heal | Reset, faults: Sequence[Choice]) -> Fact:
         return fact(
             "Messages from {senders} no longer reach {who}."
             if is_cut
-            else "Messages from {senders} reach {who} again.",
+            else "The link from {senders} to {who} works again.",
             **ends,
         )
     if faults.index(back) < faults.index(fault):

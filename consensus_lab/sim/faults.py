@@ -144,7 +144,7 @@ class Wipe(OfNode):
             return f"{self.node} is up: crash it first"
         if self.node not in world.machines:
             return not_running(world, self.node)
-        return None if world.journal(self.node) else f"{self.node}'s disk is empty"
+        return None if world.journal(self.node) else f"{self.node}'s disk has no records from this run"
 
     def perform(self, draft: Draft) -> None:
         draft.faults += 1

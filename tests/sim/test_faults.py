@@ -107,7 +107,7 @@ def test_a_disk_is_lost_only_while_its_node_is_down_and_then_with_all_its_record
     wiped = after(down, "wipe a")
     assert wiped.faults == down.faults + 1
     assert wiped.journal("a") == ()
-    assert wiped.refusal(Wipe("a")) == "a's disk is empty"
+    assert wiped.refusal(Wipe("a")) == "a's disk has no records from this run"
     assert process(after(wiped, "recover a"), "a").kept == ()
 
 

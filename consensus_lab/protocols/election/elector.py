@@ -60,6 +60,10 @@ class Elector(Process):
         """The address of the server that it votes for."""
         return address_of(self.proposal.sid)
 
+    def has_data(self) -> bool:
+        """Whether it has a history. One that the cast gave it is in no record, and so outlives a lost disk."""
+        return self.initial_vote()[:2] > (0, (0, 0))
+
     def waits_for(self) -> Iterator[Awaited]:
         if self.state is State.LOOKING and self.proposal != NOBODY:
             supporters = self.supporters(self.my_notification(), self.recvset)

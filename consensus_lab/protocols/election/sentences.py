@@ -12,6 +12,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election import messages as m
 from consensus_lab.protocols.election.messages import State
 
+ENDINGS = {"Closed", "Disconnected"}
+
 
 def phase(message: Any) -> str | None:
     """Notifications have no phase, so that each wave of them is a round and the votes are seen to change."""
@@ -41,8 +43,9 @@ def results(before: View, after: View, deliveries: Sequence[Delivery] = ()) -> I
             yield _leaving(me, old, [each for each in deliveries if each.to == me])
         elif any(each.to == me and type(each.message).__name__ in ("Tick", "ReadTimeout") for each in deliveries):
             had, has = (getattr(each, "handlers" if hasattr(each, "handlers") else "learners") for each in (old, new))
-            for silent in sorted({*had} - {*has}):
-                yield fact("{who} hears nothing from {senders} for too long, and hangs up.", who=me, senders=silent)
+            gone = {by for by, to, word, _ in deliveries if to == me and type(word).__name__ in ENDINGS}
+            for late in sorted({*had} - {*has} - gone):  # under ZAB it may answer pings, and owe only an ACK
+                yield fact("{who} stops waiting for an answer from {senders}, and hangs up.", who=me, senders=late)
     for me, old, new in servers:
         if new.state is State.LOOKING:
             yield from _voting(me, old, new) if old.state is State.LOOKING else ()
@@ -56,11 +59,11 @@ def _leaving(me: Address, old: Any, deliveries: Sequence[Delivery]) -> Fact:
     """The causes go by their names, because ZAB has classes of its own for them."""
     is_leader, values = old.leader == me, {"who": me, "leader": old.leader}
     causes = {type(each.message).__name__ for each in deliveries if is_leader or each.sender in (me, old.leader)}
-    if is_leader and causes & {"InitLimit", "Tick", "ReadTimeout", "Closed", "Disconnected"}:
+    if is_leader and causes & {"InitLimit", "Tick", "ReadTimeout", *ENDINGS}:
         return fact("{who} {who:has|have} no quorum of followers, and {who:steps|step} down.", RESULT, who=me)
     if is_leader:
         return fact("{who} {who:steps|step} down, and {who:looks|look} for a leader.", RESULT, who=me)
-    if causes & {"Closed", "Disconnected"}:
+    if causes & ENDINGS:
         return fact(
             "{who} {who:has|have} lost the connection to {leader}, and {who:looks|look} for a leader.", **values
         )
@@ -115,7 +118,9 @@ def arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
         case m.NotificationTimeout():
             yield fact("{who} {who:has|have} heard nothing new, and {who:asks|ask} the voters again.", **ends)
         case m.Follow():
-            yield fact("{senders} {senders:asks|ask} to follow {who}.", **ends)
+            is_old = getattr(event.before.processes.get(delivery.sender), "leader", None) != delivery.to
+            old = fact("{who} {who:gets|get} an outdated request to follow from {senders}.", **ends)
+            yield old if is_old else fact("{senders} {senders:asks|ask} to follow {who}.", **ends)
         case m.Welcome():
             yield fact("{who} {who:ignores|ignore} a Welcome that comes too late.", **ends)
         case m.ConnectTimeout():

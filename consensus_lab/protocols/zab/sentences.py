@@ -11,7 +11,7 @@ from consensus_lab.kernel.facts import DETAIL, RESULT, Fact, Wording, fact, told
 from consensus_lab.kernel.picture import QUIET, Delivery, Event, Names, unwritten
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election import sentences as election
-from consensus_lab.protocols.election.messages import Closed, ConnectTimeout
+from consensus_lab.protocols.election.messages import Closed, ConnectTimeout, Follow
 from consensus_lab.protocols.zab import messages as m
 
 WAYS = (m.DIFF, m.TRUNC, m.SNAP)
@@ -167,8 +167,6 @@ def _preparation(delivery: Delivery, event: Event) -> Iterator[Fact]:
             yield fact("{senders} tells {who} that its epoch is {epoch}.", epoch=zxid.epoch, **ends)
         case m.ACKEPOCH():
             yield fact("{senders} {senders:reports its last zxid|report their last zxids} to {who}.", **ends)
-        case m.Connect():
-            yield fact("{senders} {senders:asks|ask} to follow {who}.", **ends)
         case m.Connected():
             yield fact("{senders} {senders:welcomes|welcome} {who}.", **ends)
         case m.ACK(zxid):
@@ -176,7 +174,9 @@ def _preparation(delivery: Delivery, event: Event) -> Iterator[Fact]:
         case m.Tick():
             yield fact("{who} {who:checks|check} which followers still answer pings.", **ends)
         case other:
-            alike = {m.Closed: Closed(), m.ConnectTimeout: ConnectTimeout()}.get(type(other), other)
+            alike = {m.Closed: Closed(), m.ConnectTimeout: ConnectTimeout(), m.Connect: Follow(0)}.get(
+                type(other), other
+            )
             yield from election.arrival(delivery._replace(message=alike), event)
 
 

@@ -68,6 +68,13 @@ def examples(cast: Cast) -> tuple[str, ...]:
     return tuple(_forms(cast)) or tuple(dict.fromkeys(render(request) for _, request in cast.requests))[:2]
 
 
+def examples_in(world: World) -> tuple[str, ...]:
+    """The `examples`, and last the deletion of the first node in line, such as a lock holder's, whose name is long."""
+    nodes = getattr(getattr(world.processes.get("zk"), "view", None), "nodes", ())
+    line = sorted((number[0], node.path) for node in nodes if (number := re.search(r"\d{10}$", node.path)))
+    return (*examples(world.cast), *(f"delete {path}" for _, path in line[:1]))
+
+
 def receivers(world: World) -> list[Address]:
     """The nodes that take typed requests, also those that are down."""
     cast = world.cast

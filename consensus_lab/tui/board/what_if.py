@@ -13,7 +13,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import settings_of
 from consensus_lab.scenarios.free.boards import anew, size_of, variants
 from consensus_lab.scenarios.free.experiments import Experiment, experiments, in_vain, newcomer, typed
-from consensus_lab.scenarios.free.typed import LONGEST, cleaned, examples, receivers
+from consensus_lab.scenarios.free.typed import LONGEST, cleaned, examples_in, receivers
 from consensus_lab.sim import Crash, Cut, Deliver, Duplicate, Heal
 from consensus_lab.sim.faults import Delay, Wipe
 from consensus_lab.sim.moves import OfEnvelope
@@ -69,7 +69,7 @@ def line(model: BoardModel) -> Line:
         entries,
         pointed=next(useful, len(nodes) if new else 0),
         read=lambda text, node: model.try_out(typed(text, node, model.session.start, history())),
-        examples=examples(world.cast) or (f"crash {first}", f"cut {first} -> {last}"),
+        examples=examples_in(world) or (f"crash {first}", f"cut {first} -> {last}"),
     )
 
 

@@ -157,8 +157,8 @@ class AddWatch(Compact):
 
     def deed(self, to: str) -> str:
         if self.mode is AddWatchMode.PERSISTENT_RECURSIVE:
-            return tr("watches {path} and all below it from now on", path=self.path)
-        return tr("watches {path} from now on", path=self.path)
+            return tr("asks for a persistent watch on {path} and all below it", path=self.path)
+        return tr("asks for a persistent watch on {path}", path=self.path)
 
 
 @message
@@ -186,7 +186,7 @@ class Auth(Compact):
     credential: str
 
     def deed(self, to: str) -> str:
-        return tr("authenticates itself by {scheme}", scheme=self.scheme)
+        return tr("presents its credentials for {scheme}", scheme=self.scheme)
 
 
 @message

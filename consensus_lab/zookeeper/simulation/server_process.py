@@ -53,6 +53,10 @@ class ZooKeeperServer(Process):
         """The clients that have a connection, without the one of the cast, which creates the first nodes."""
         return tuple(client for client, _ in self.view.connected if client)
 
+    def has_data(self) -> bool:
+        """Whether the cast gave it sessions or nodes. They are in no record, and so outlive a lost disk."""
+        return bool(self.clients or self.nodes)
+
     def displays(self) -> dict[str, Outline | Listing]:
         """The tree of nodes with their sessions and watches, and the list of sessions."""
         return {"znodes": outline(self.view)}

@@ -2,6 +2,8 @@
 
 import pytest
 
+from consensus_lab.scenarios.free.shell_commands import request_for
+from consensus_lab.scenarios.free.typed import examples_in
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.faults import Crash, Recover
 from consensus_lab.zookeeper.recipes.locks import WriteLock
@@ -101,3 +103,38 @@ def test_a_watch_that_ends_with_its_session_does_not_fire():
     inject(gone_on(deck, 10), "partition zk | c1 c2 c3")
     assert "an ephemeral node is deleted" in all_said(gone_on(deck, 3))
     assert "fire" not in notes(deck)
+
+
+def typed(deck, client, line, rounds):
+    inject(deck, Submit(client, request_for(line)))
+    return gone_on(deck, rounds)
+
+
+def test_a_closed_session_is_neither_expired_nor_lost_unawares():
+    assert "expires" not in all_said(typed(branch("zookeeper/processors", 1000, rounds=0), "c1", "close", 2))
+    assert "c1 has closed its session" in notes(typed(free("zookeeper:slow-lock", 4), "c1", "close", 1))
+
+
+def test_the_last_example_deletes_the_holders_node():
+    deck = free("zookeeper:slow-lock", 4)
+    typed(deck, "c2", examples_in(deck.world(deck.last))[-1], 2)
+    assert [each.invariant.name for each in deck.world(deck.last).violations()] == ["ALONE"]
+
+
+def test_a_server_that_has_lost_its_disk_says_why_it_takes_no_client():
+    said = all_said(free("zookeeper:slow-lock", 4, "crash zk", "wipe zk", "recover zk", 2))
+    assert "A backup gives zk" in said
+    assert "turns away c1, c2 and c3, who have seen a later zxid" in said
+
+
+def test_data_that_outlives_a_lost_disk_is_explained():
+    assert "A backup gives n2" in all_said(branch("zab/trunc", 1000, "crash n2", "wipe n2", rounds=0))
+    assert "backup" not in all_said(branch("zab/normal", 1000, "crash n2", "wipe n2", rounds=0))
+
+
+def test_a_server_that_has_given_up_no_longer_asks_to_follow():
+    assert "n3 gets an outdated request to follow" in all_said(free("election", "pause n3", 7, "resume n3", 2))
+
+
+def test_a_request_that_has_not_arrived_sets_no_watch():
+    assert "c2 asks for a persistent watch" in all_said(typed(free("zookeeper", "pause zk"), "c2", "addWatch /a", 0))

@@ -24,6 +24,7 @@ class Call:
     answer: Any = None  # None until the server has made it
     answered_at: int = -1
     is_cut_off: bool = False  # its connection has ended before the answer, so there will be none
+    is_turned_away: bool = False  # a greeting with a zxid, on which the server has hung up at once
 
     @property
     def error(self) -> str:
@@ -43,7 +44,8 @@ def calls_in(moments: Iterable[Moment]) -> list[Call]:
         is_heard = isinstance(word, Connect) or client in dict(moment.before.connected)
         if isinstance(word, (*REQUESTS, Connect)) and not isinstance(word, Auth) and is_heard:
             record = next((each for each in moment.outcome.records if isinstance(each, Logged)), None)
-            calls.append(Call(place, client, word, record))
+            is_ahead = isinstance(word, Connect) and word.seen > 0 and client not in dict(moment.after.connected)
+            calls.append(Call(place, client, word, record, is_turned_away=is_ahead))
             unanswered.setdefault(client, []).append(calls[-1])
         for to, message in moment.outcome.sent:
             if isinstance(message, Reply | Refused | Connected) and unanswered.get(to):

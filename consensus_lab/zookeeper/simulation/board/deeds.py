@@ -84,7 +84,7 @@ def _read(who: Names, group: list[Call]) -> str:
             return tr("{who} {who:watches|watch} {path}, which does not exist", who=who, path=path)
         return tr("{who} {who:looks|look} for {path} in vain", who=who, path=path)
     if isinstance(request, m.Exists):
-        if request.watch and 1 < len(who) == len({call.request.path for call in group}):
+        if request.watch and 1 < len(who) == len(group) == len({call.request.path for call in group}):
             return tr("{who} watch one node each", who=who)
         return tr(
             "{who} {who:watches|watch} {path}" if request.watch else "{who} {who:finds|find} {path}", who=who, path=path
@@ -127,8 +127,8 @@ def _done(who: Names, group: list[Call]) -> str:
 
 def _transaction(who: Names, group: list[Call]) -> str:
     writes = group[0].request.writes
-    if len(group) > 1 or not writes:
-        return tr("{who} {who:makes|make} several changes in one transaction", who=who)
+    if len(group) > 1:
+        return tr("ZooKeeper carries out {count} transactions for {who}", count=len(group), who=who)
     changes = [
         tr("creates {path}", path=result)
         if isinstance(write, m.Create)

@@ -40,17 +40,17 @@ def holding(view: View, name: Address) -> tuple[str, ...]:
 
 def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
     """The lock whose latest list, read or still on its way, has this client first in line."""
-    lives, path, granted = getattr(view.processes[name], "lives", 0), "", False
+    lives, asked, path, granted = getattr(view.processes[name], "lives", 0), "", "", False
     prefix = f"{name}-{lives + 1}__" if lives else f"{name}__"
     words = [word for moment in past_without_pings(view, name) for word in (moment.word, *moment.outcome.sent)]
     if has_node or getattr(view.processes[name], "state", None) is KeeperState.CONNECTED:  # else it never reads them
         words += [word for _, to, word in in_flight(view) if to == name]
     for word in words:
         match word:
-            case GetChildren():
-                path, granted = word.path, False
-            case Reply((str(), *_) as names):
-                granted = min(map(str, names), key=lambda each: each[-DIGITS:]).startswith(prefix)
+            case GetChildren():  # a typed command may list any node, so the question alone changes nothing
+                asked = word.path
+            case Reply((str() as child, *_) as names) if child[-DIGITS:].isdigit():
+                path, granted = asked, min(map(str, names), key=lambda each: each[-DIGITS:]).startswith(prefix)
             case Delete() if not has_node:
                 granted = False
     return (path,) if path and granted else ()

@@ -11,7 +11,7 @@ from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.simulation.board.calls import Call, calls_in
 from consensus_lab.zookeeper.simulation.board.reading import RECENT, operation, past, waiting_for_disk
 from consensus_lab.zookeeper.simulation.cast import SERVER
-from consensus_lab.zookeeper.simulation.messages import Connect
+from consensus_lab.zookeeper.simulation.messages import Connect, Logged
 from consensus_lab.zookeeper.simulation.wire import request_record
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -26,7 +26,7 @@ def processors_board(view: View) -> Board:
         return Board({}, Grid(ROWS, {}, {}), Chip(tr("The server is down."), "red"))
     moments = past(view, SERVER, None if server.detail.slow_sync else RECENT)
     unwritten, held = waiting_for_disk(view)
-    columns, waiting = {}, 0
+    columns, waiting = {}, sum(isinstance(record, Logged) for record in unwritten)
     cells: dict[tuple[str, int], Chip] = {}
     for call in calls_in(moments)[-LATEST:]:
         key = server.life.age - len(moments) + call.place
@@ -34,10 +34,9 @@ def processors_board(view: View) -> Board:
         columns[key] = Column(Chip(name), Chip(tr("from {node}", node=call.client), "grey"))
         is_answered = call.answer is not None and not any(call.answer is message for message in held)
         is_written = not any(call.record is record for record in unwritten)
-        waiting += not is_written
         chips = _of_write(call, is_written, is_answered) if call.record else _of_read(call, is_answered)
-        if call.is_cut_off and is_written:
-            chips |= {SYNC: Chip(tr("on disk") if call.record else "", "grey"), FINAL: Chip(tr("no client"), "grey")}
+        if (call.is_cut_off or (call.is_turned_away and not call.answer)) and is_written:
+            chips |= {SYNC: Chip(tr("on disk") if call.record else "", "grey"), FINAL: Chip(tr("no answer"), "grey")}
         cells |= {(row, key): chip._replace(fleeting=True) for row, chip in chips.items()}
     note = Chip(tr("Writes that wait for the disk: {count}", count=waiting), "amber") if waiting else Chip()
     legend = (Chip(tr("waits"), "amber", "hollow"), Chip(tr("answered"), "green", "solid"))

@@ -82,6 +82,12 @@ def is_old(view: View, number: int) -> bool:
     return name in dict(later) or bool(has_begun_anew and not any(fresh))
 
 
+def closed_sessions(view: View) -> set[int]:
+    """The sessions whose clients have asked the server to close them. These end without expiring."""
+    closing = (each for each in past(view, SERVER, None) if isinstance(each.word.word, m.CloseSession))
+    return {dict(each.before.connected).get(each.word.client, 0) for each in closing}
+
+
 def stand_in(view: View) -> Address | None:
     """In a run from the grader the last client calls no recipe: it makes the requests of all other clients."""
     *others, last = client_names(view)

@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.simulation.board.holders import holding
 from consensus_lab.zookeeper.simulation.board.reading import (
     RECENT,
     client_names,
+    closed_sessions,
     hears_server,
     held_by,
     is_old,
@@ -27,7 +28,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
 from consensus_lab.zookeeper.simulation.board.words import in_order, is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.requests import REQUESTS
+from consensus_lab.zookeeper.simulation.requests import REQUESTS, Read
 
 Held = Callable[[View, Address], tuple[str, ...]]
 
@@ -96,15 +97,15 @@ def _count(event: Event, node: Address) -> int:
 
 def _expiries(event: Event) -> Iterator[str]:
     before, after = server_of(event.before), server_of(event.after)
-    closing = {""} | {each.sender for each in event.deliveries if isinstance(each.message, m.CloseSession)}
     pairs = enumerate(zip(before.sessions, after.sessions, strict=False), 1)
-    ended = {number: name for number, ((name, lived), (_, lives)) in pairs if lived > lives and name not in closing}
+    ended = {number: name for number, ((name, lived), (_, lives)) in pairs if lived > lives and name}
+    ended = {number: name for number, name in ended.items() if number not in closed_sessions(event.after)}
     if ended and any(isinstance(each.message, m.Expire | m.ServerTick | m.OnDisk) for each in event.deliveries):
         old = in_order(name for number, name in ended.items() if is_old(event.before, number))
         who = in_order(name for number, name in ended.items() if not is_old(event.before, number))
         parts = [tr("{who}'s session expires" if len(who) == 1 else "the sessions of {who} expire", who=who)] * any(who)
         expiry = str(Names([*parts, *(tr("{who}'s old session expires", who=name) for name in old)]))
-        gone = sum(not after.sessions[node.owner - 1][1] for node in before.nodes if node.owner)
+        gone = sum(node.owner in ended for node in before.nodes)
         one = tr("{told}, so an ephemeral node is deleted", told=expiry)
         yield tr("{told}, so ephemeral nodes are deleted", told=expiry) if gone > 1 else one if gone else expiry
     elif any(isinstance(step.message, m.Expire | m.ServerTick) and step.sends(m.OnDisk) for step in event.steps):
@@ -134,12 +135,16 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     if absent:
         yield tr("the server finishes the earlier requests of {who}", who=absent)
     yield from deeds([call for call in answered if call.client not in absent])
-    for call in calls:
-        if call.place >= first and call.answer is None and isinstance(call.request, m.Connect):
+    unanswered = [call for call in calls if call.place >= first and call.answer is None]
+    if ahead := in_order(call.client for call in unanswered if call.is_turned_away):
+        yield tr("the server turns away {who}, who {who:has|have} seen a later zxid than its own", who=ahead)
+    for call in (call for call in unanswered if not call.is_turned_away):
+        if isinstance(call.request, m.Connect):
             yield tr("{who} asks for a session, and has no answer yet", who=call.client)
-        elif call.place >= first and call.answer is None:
+        else:
             held = tr("Prep checks the write of {who}, which then waits in Sync for the disk", who=call.client)
-            yield held if call.record else tr("the read of {who} waits in line", who=call.client)
+            read = isinstance(call.request, Read) and tr("the read of {who} waits in line", who=call.client)
+            yield held if call.record else read or tr("the request of {who} has no answer yet", who=call.client)
     for name in (each.to for each in event.deliveries if isinstance(each.message, m.Connect) and each.to != SERVER):
         yield tr("a new client, {who}, asks for a session", who=name)
     arrived = {each.sender for each in event.deliveries if each.to == SERVER}
@@ -158,7 +163,7 @@ def _listens(event: Event, name: Address) -> bool:
 
 
 def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
-    for (name, word), outcome, *_ in moments:
+    for (name, word), outcome, *_ in (each for each in moments if each.word.client in dict(each.before.connected)):
         if isinstance(word, m.SetWatches) and any(isinstance(each, m.Event) for _, each in outcome.sent):
             yield tr("{who} sends its watches again, and has missed a change", who=name)
         elif isinstance(word, m.Auth | m.SetWatches):
@@ -250,7 +255,7 @@ def _of_arrivals(event: Event) -> Iterator[str]:
     def sending(kind: type) -> Names:
         return in_order(step.to for step in event.steps if step.sends(kind))
 
-    deaf = in_order(name for name in at(m.Event, m.Reply, m.Refused) if not _listens(event, name))
+    deaf = in_order(name for name in at(m.Event, m.Reply, m.Refused, m.Connected) if not _listens(event, name))
     yield from [tr("{who} {who:ignores|ignore} what comes on an old connection", who=deaf)] if deaf else ()
     if who := in_order({*at(m.Event)} - {*deaf}):
         yield tr("the event reaches {who}", who=who)
@@ -267,7 +272,7 @@ def _of_arrivals(event: Event) -> Iterator[str]:
         yield tr("{who} {who:has|have} done the work, and {who:sends|send} a Delete", who=who)
     elif who := at(m.Turn):
         yield tr("{who} {who:is|are} at work", who=who)
-    yield from [tr("the server finishes a write whose client has no connection")] * len(at(m.OnDisk))
+    yield from [tr("the server finishes a write, but has nobody to answer")] * len(at(m.OnDisk))
     yield from [tr("the server has read its log")] * len(at(m.LogRead))
 
 

@@ -13,6 +13,7 @@ from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation.board.holders import holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
+    closed_sessions,
     connection_chip,
     has_restarted,
     hears_server,
@@ -165,7 +166,10 @@ def _note(view: View, server: ServerView) -> Chip:
     if SERVER not in view.processes:
         return Chip(tr("The server is down. This tree is what its disk holds."), "grey")
     for name in (name for name in client_names(view) if is_stale(view, name)):
-        if getattr(view.processes[name], "state", None) is KeeperState.EXPIRED_SESSION:
+        client: Any = view.processes[name]
+        if client.state is KeeperState.CLOSED or client.session in closed_sessions(view):
+            return Chip(tr("{node} has closed its session, but its program goes on.", node=name), "red")
+        if client.state is KeeperState.EXPIRED_SESSION:
             return Chip(tr("{node} was told that its session has expired, but its program goes on.", node=name), "red")
         if is_election(holding(view, name)):
             return Chip(tr("{node} still believes that it leads, but its session has expired.", node=name), "red")
