@@ -160,11 +160,14 @@ class Invariant:
         """The same in the reader's language."""
         return tr("{name} ({meaning})", name=self.name, meaning=translated(self.sentence))
 
-    def refute(self, view: View) -> Violation | None:
+    def refute(self, view: View, stopped: Exception | None = None) -> Violation | None:
         """The violation in this view, or None. Raises Unseen.
 
         A check that raises, or returns True or False, has not shown that the claim holds. That counts as a violation,
         whose witness names the place of the mistake.
+
+        The time limit of a whole run may strike inside a correct check. So a check that was `stopped` runs once more:
+        if it is endless, it is stopped again, and otherwise the run's time is up and the TimeLimit is passed on.
         """
         try:
             witness: str | bool | None = self.check(view)
@@ -172,7 +175,14 @@ class Invariant:
             unseen.claim = self
             raise
         except Exception as error:
+            from consensus_lab.kernel.failure import TimeLimit  # that module imports this one
+
+            if isinstance(error, TimeLimit) and not stopped:
+                return self.refute(view, error)
             witness = f"{_place(self.check, error)}the check itself failed with {type(error).__name__}: {error}"
+        else:
+            if stopped:
+                raise stopped
         if witness is None:
             return None
         if isinstance(witness, bool):

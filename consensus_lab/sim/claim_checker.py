@@ -60,10 +60,8 @@ class ClaimChecker:
     def _refute(self, claim: Invariant, world: World) -> Violation | None:
         try:
             return None if self.view.derive(claim.check) is None else claim.refute(world)
-        except TimeLimit:  # if the check itself is endless, it is stopped again; otherwise the time of the run is up
-            if violation := claim.refute(world):
-                return violation
-            raise
+        except TimeLimit as stopped:
+            return claim.refute(world, stopped)
         except (Exception, Unseen):  # the world has all there is, and `refute` says what an exception means
             return claim.refute(world)
 

@@ -90,7 +90,8 @@ def test_a_claim_is_checked_again_only_when_its_inputs_have_changed():
     assert checker.violations(after(later, "deliver a -> b Ping"))
 
 
-def test_the_time_limit_of_a_run_ends_it_also_if_it_strikes_inside_a_claim():
+@pytest.mark.parametrize("judge", [World.violations, lambda world: ClaimChecker(world.cast).violations(world)])
+def test_the_time_limit_of_a_run_ends_it_also_if_it_strikes_inside_a_claim(judge):
     strikes = [TimeLimit("it ran for 30 seconds")]
 
     def holds(view):
@@ -99,6 +100,6 @@ def test_the_time_limit_of_a_run_ends_it_also_if_it_strikes_inside_a_claim():
 
     cast = protocol("ping").cast().claiming(Invariant("HOLDS", "all is well", holds))
     with pytest.raises(TimeLimit):
-        ClaimChecker(cast).violations(World.of(cast))
+        judge(World.of(cast))
     strikes += [TimeLimit("it ran for 30 seconds")] * 2  # the check itself is endless
-    assert "the check itself failed with TimeLimit" in ClaimChecker(cast).violations(World.of(cast))[0].witness
+    assert "the check itself failed with TimeLimit" in judge(World.of(cast))[0].witness
