@@ -168,6 +168,7 @@ def measure_stories() -> None:
     for name in scenario_files():
         model = BoardModel(open_session(name))
         model.session.polls.clear()
+        gc.freeze()  # as `play` does when it has read a story; else a round pays for scanning all modules and stories
         for at in range(model.deck.last + 1):
             begun = time.process_time()
             model.go(at)
