@@ -153,7 +153,7 @@ def lapse(view: View, address: Address) -> str | None:
     if not isinstance(acceptor, Acceptor):
         return None
     if acceptor.promised < promised(view, address):
-        return f"{address} promised {show(promised(view, address))}, but knows of {show(acceptor.promised)}"
+        return f"{address} promised {show(promised(view, address))}, but has gone back to {show(acceptor.promised)}"
     last = highest(voted(view, address))
     if last is not None and (acceptor.accepted is None or acceptor.accepted.ballot < last.ballot):
         return f"{address} accepted {show(last)}, but knows of {show(acceptor.accepted)}"
