@@ -143,7 +143,7 @@ def again(book: Workbook, exercise: str, debug: bool, step: int | None, every: b
         played = play_again(book, exercise, debug or step is not None, step)
     except GraderFailed as error:
         fail(str(error), ExitCode.INCONCLUSIVE)
-    print_steps(played.steps, printed=played.printed)
+    print_steps(played.steps, printed=played.printed, fields=True)
     for number, sentence in enumerate(played.sentences, 1):
         say(f"   -  {sentence}")
         print_output(played.printed.get(number, ""), " " * 8)

@@ -16,7 +16,7 @@ from consensus_lab.kernel.trace import Record, read
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.debugging import debugged
 from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace
-from consensus_lab.scenarios.rerun import rerun, verdict_on
+from consensus_lab.scenarios.rerun import rerun, verdict_on, who_waits
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.targets import scenario_of
 
@@ -42,12 +42,14 @@ def command(trace: str, quiet: bool, debug: bool, step: int | None, every: bool)
     """
     try:
         record, cast, failure = recorded(trace)
-        replayed = debugged(lambda: rerun(record, cast), is_users_file if debug or step is not None else None, step)
+        is_own = is_users_file if debug or step is not None else None
+        last = None if record.failed.calm is None else len(record.lines)  # the rest of a stall is not shown
+        replayed = debugged(lambda: rerun(record, cast), is_own, step, last, who_waits)
     except CannotStart as error:
         fail(f"{trace}: {error}")
     shown = replayed.trace[: len(record.lines)]
     if not quiet:
-        print_steps(shown, captions_of(replayed), replayed.printed)
+        print_steps(shown, captions_of(replayed), replayed.printed, fields=bool(record.failed.claim))
         print_later_output(replayed.printed, len(shown), every)
     end = replayed.trace[-1].world if replayed.trace else replayed.start
     print_result(replayed.start, replayed.trace, replayed.violations())

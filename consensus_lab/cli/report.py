@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import shutil
 import textwrap
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import click
 
 from consensus_lab.kernel import Service, Violation
 from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.stored import all_fields
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.line_breaks import columns, is_wide, lines
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.costs import measure, with_the_start
+from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.coverage import LEGEND, Coverage
 
@@ -24,9 +26,12 @@ def print_steps(
     steps: Sequence[WorldStep],
     captions: Mapping[int, Sequence[str]] | None = None,
     printed: Mapping[int, str] | None = None,
+    *,
+    fields: bool = False,
 ) -> None:
-    """Print every step, with the narration before it, and what it printed after it."""
+    """Print every step, with the narration before it. After it come the `fields` that it changed, and its prints."""
     captions, printed = captions or {}, printed or {}
+    changes = _changes(steps) if fields else iter(())
     for index in range(len(steps) + 1):
         print_output(printed.get(index, ""))
         for sentence in captions.get(index, ()):
@@ -35,6 +40,22 @@ def print_steps(
             click.echo(f"{index + 1:>4}  {step.now / MICROSECOND:>7.3f}  {step.choice}")
             if step.outcome:
                 click.secho(_wrapped(step.outcome, INDENT), dim=True)
+            if changed := next(changes, ""):
+                click.echo(_wrapped(f"= {step.choice.actor}: {changed}", INDENT))
+
+
+def _changes(steps: Sequence[WorldStep]) -> Iterator[str]:
+    """For each step, the new values of a server's fields. A restart is compared with the state before the crash."""
+    from consensus_lab.check.fuzz.wording import Detail, written
+
+    with unnoticed():
+        known = dict(World.of(steps[0].world.cast).processes)
+    for step in steps:
+        me, world, news = str(step.choice.actor), step.world, {}
+        if me in world.cast.servers and world.machines[me].up:
+            old, known[me] = all_fields(known.get(me)), world.processes[me]
+            news = {name: value for name, value in all_fields(known[me]).items() if old.get(name, ...) != value}
+        yield ", ".join(f"{name}={written(value, world.cast.service, Detail.VALUES)}" for name, value in news.items())
 
 
 def print_output(text: str, indent: str = INDENT) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import traceback
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from types import FrameType
 from typing import Any, TextIO, TypeVar
@@ -42,10 +42,11 @@ def debugged(
     play: Callable[[], T],
     is_own: Callable[[str], bool] | None = None,
     step: int | None = None,
-    nodes: Container[str] = (),
+    end: int | None = None,
+    waiting: Callable[[T], str] = lambda _: "",
 ) -> T:
     """Play a run in which `breakpoint()` works. With `is_own`, which knows the user's files, also stop where their code
-    is last called: in the whole run, or up to this `step`; at one of the `nodes`, if possible.
+    is last called: up to the `step` that they ask for, or else up to the `end`, at the node that is `waiting`.
 
     That a call is the last shows only afterwards. So the run is first played unnoticed, and its calls are counted.
     """
@@ -57,11 +58,14 @@ def debugged(
                 return play()
             calls: list[tuple[str, int]] = []
             with unnoticed():
-                _watched(play, is_own, lambda frame: calls.append((node_of(frame), _step_of(frame)[0])))
-            fitting = [(me in nodes, bool(me), at) for at, (me, now) in enumerate(calls) if step is None or now <= step]
+                run = _watched(play, is_own, lambda frame: calls.append((node_of(frame), _step_of(frame)[0])))
+                node, end = (waiting(run), end) if step is None else ("", step)
+            fitting = [(bool(me), me == node, at) for at, (me, now) in enumerate(calls) if end is None or now <= end]
             if not fitting:
                 print(tr("Your code is not called up to there, so the debugger has no place to stop."))
                 return play()
+            if step is not None and calls[max(fitting)[-1]][1] not in (0, step):
+                print(tr("Your code does not run in step {step}, so the debugger stops earlier.", step=step))
             left = iter(range(max(fitting)[-1], 0, -1))  # an invariant's call counts only if no rule has one
             return _watched(play, is_own, lambda frame: None if next(left, 0) else _stop(frame, terminal, True))
     finally:
@@ -115,6 +119,6 @@ def _stop(frame: FrameType, terminal: TextIO, is_last: bool = False) -> None:
             has_quit.append(True)  # pdb's loop would catch an exception here, and prompt again
 
     with redirect_stdout(terminal):
-        print(tr("p NAME shows a value, n runs a line, ll lists the rule, c continues, q quits."))
+        print(tr("p NAME shows a value, n runs a line, s enters a call, ll lists the rule, c continues, q quits."))
         debugger = Debugger(nosigint=True)
     debugger.set_trace(frame)

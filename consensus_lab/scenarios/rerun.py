@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -39,11 +40,10 @@ def verdict_on(run: Replayed) -> Verdict:
         return still_fails(violation.in_words)
     if run.raised:
         return still_fails(in_clauses(str(run.raised)))
-    progress = next((claim for claim in (*cast.eventually, ANSWERED) if claim.name == failed.claim), None)
     if run.diverged and (failed.calm is None or len(run.trace) < failed.calm):
         gone = "This run no longer happens: step {step} is impossible now. Nothing fails before it, but other runs may."
         verdict = Verdict(ExitCode.INCONCLUSIVE, tr(gone, step=len(run.trace) + 1))
-    elif progress:
+    elif progress := _awaited(run):
         verdict = _progress(run, progress)
     elif failed.claim in (RAISED, *(claim.name for claim in cast.invariants)):
         verdict = no_longer_fails()
@@ -51,6 +51,17 @@ def verdict_on(run: Replayed) -> Verdict:
         unknown = tr("This run failed a check that a trace does not hold. Repeat the command that found it.")
         verdict = Verdict(ExitCode.INCONCLUSIVE, unknown)
     return verdict._replace(sentence="\n".join([*_difference(run), verdict.sentence]))
+
+
+def who_waits(run: Replayed) -> str:
+    """The node that a stall names first; later ones may be those that it lags behind. Empty if nothing stalls."""
+    lacking = _lacking(run, claim) if (claim := _awaited(run)) else None
+    words = re.findall(r"[\w-]+", lacking.witness, re.ASCII) if lacking else []
+    return next((word for word in words if word in run.start.cast.addresses), "")
+
+
+def _awaited(run: Replayed) -> Invariant | None:
+    return next((each for each in (ANSWERED, *run.start.cast.eventually) if each.name == run.record.failed.claim), None)
 
 
 def _difference(run: Replayed) -> list[str]:
@@ -70,7 +81,6 @@ def _progress(run: Replayed, claim: Invariant) -> Verdict:
     from consensus_lab.check.fuzz.stalls import MOST_EVENTS, Waiter
     from consensus_lab.scenarios.debugging import unnoticed
 
-    claim = ANSWERED if claim.name == ANSWERED.name else claim
     lacking = _lacking(run, claim)
     if lacking and (run.changed or run.diverged):
         with unnoticed():

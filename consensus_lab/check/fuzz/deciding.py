@@ -62,7 +62,7 @@ def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str
     """The turning point, and the step whose decision broke the promise, each with its rule and its whole message."""
     if turn:
         yield from broken(tr(TURNS, step=turn, count=ATTEMPTS), WIDTH)
-    for place in dict.fromkeys(_origin(steps, number - 1) for number in (turn, len(steps)) if number):
+    for place in dict.fromkeys(origin(steps, number - 1) for number in (turn, len(steps)) if number):
         step, service = steps[place], steps[place].world.cast.service
         words = {"step": place + 1, "node": step.choice.actor, "rule": step.rule}
         if isinstance(step.choice, Deliver):
@@ -77,7 +77,7 @@ def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str
         yield from broken(told, WIDTH)[:LINES_OF_A_STEP] if step.rule not in ("", "no rule") else ()
 
 
-def _origin(steps: Sequence[WorldStep], place: int) -> int:
+def origin(steps: Sequence[WorldStep], place: int) -> int:
     """A disk only frees what a rule has asked for earlier, and a client only reports what a server has sent."""
     step = steps[place]
     freed = [effect for effect in step.freed if isinstance(effect, Decide)] or step.freed

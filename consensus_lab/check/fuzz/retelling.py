@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from consensus_lab.check.fuzz.deciding import origin
 from consensus_lab.check.fuzz.fault_lines import MARGIN, FaultLines, Need, ReportLine, Weight
 from consensus_lab.check.fuzz.replay import changes_process
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting
@@ -52,6 +53,8 @@ class Retelling(FaultLines):
         self._never_freed = self._held_for_ever()
         self._disputed = [render(value) for value in self.service.disputed(self.worlds[-1])] if self.service else []
         self._to_last_answer = self._way_to_last_answer()
+        fatal = self._arrived.get(origin(steps, len(steps) - 1)) if steps and self.worlds[-1].violations() else None
+        self._misleading = fatal.step if fatal and fatal.sender in self.cast.servers else None  # may change nothing
 
     def _way_to_last_answer(self) -> set[int]:
         """If the run ends at a client, the steps whose messages led there.
@@ -131,6 +134,8 @@ class Retelling(FaultLines):
             return Weight.MUST
         if any(isinstance(effect, Decide) for effect in step.asked) or (new and new.key_fields and self._news(place)):
             return Weight.KEY
+        if place == self._misleading:
+            return Weight.MUST
         return Weight.CHANGE if changes_process(self.worlds[place], step) else Weight.PASSES_ON
 
     def _matters(self, me: Address, effect: Effect) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pickle
-import re
 from contextlib import suppress
 from functools import cache, partial
 from typing import Any
@@ -41,17 +40,14 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
     with rule_limit(in_all=PATIENCE):
         files = [*files_of(book.exercise), *companions(book.lesson, book.exercise).values()]
     own = {os.path.realpath(file) for file in files if file.name not in book.lesson.modules}
-    headline = found.message.partition("\n")[0]
-    waiting = re.findall(r"\w+", headline, re.ASCII) if step is None and "ANSWERED" in headline else []
     if debug:
-        print(headline, end="\n\n")
-    if step is None and not found.raised and (look := command_in(found.message)):
-        step = int(look.rpartition(" ")[2])
+        print(found.message.partition("\n")[0], end="\n\n")
+    end = int(look.rpartition(" ")[2]) if not found.raised and (look := command_in(found.message)) else None
     copies = [_case(book, found) for _ in range(1 + debug)]  # a rule may change the values that it is given
     is_own = cache(lambda file: os.path.realpath(file) in own)
     try:
         with rule_limit(in_all=PATIENCE):
-            return debugged(lambda: copies.pop()(), is_own if debug else None, step, waiting)
+            return debugged(lambda: copies.pop()(), is_own if debug else None, step, end, lambda run: run.waiting)
     except (Refuted, CannotStart) as error:
         return Played(still_fails(str(error)), {})
 

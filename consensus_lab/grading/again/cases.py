@@ -11,7 +11,7 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.rerun import Verdict, no_longer_fails, rerun, still_fails, verdict_on
+from consensus_lab.scenarios.rerun import Verdict, no_longer_fails, rerun, still_fails, verdict_on, who_waits
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
 
@@ -26,6 +26,7 @@ class Played(NamedTuple):
     printed: Mapping[int, str]
     steps: Sequence[WorldStep] = ()
     sentences: Sequence[str] = ()
+    waiting: str = ""  # the node of a stall
 
 
 Case = Callable[[], Played]
@@ -49,7 +50,7 @@ def recorded_run(cast: Cast, trace: str) -> Played:
     """The cast is that of the test, which may claim more than the one that the trace names."""
     record = read(trace)
     run = rerun(record, cast)
-    return Played(verdict_on(run), run.printed, run.trace[: len(record.lines)])
+    return Played(verdict_on(run), run.printed, run.trace[: len(record.lines)], waiting=who_waits(run))
 
 
 def scripted_run(cast: Cast, beats: str, seed: int) -> Played:

@@ -25,6 +25,7 @@ from consensus_lab.grading.findings import NeverEnds, Refuted, command_in
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import RAISED, Header, header_for
+from consensus_lab.language.sentences import language
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
@@ -55,16 +56,16 @@ def store(path: Path, exercise: Path, test: str, tests: ModuleType, failure: Bas
                 data = copy
     with suppress(OSError):
         path.parent.mkdir(parents=True, exist_ok=True)
-        head = [FORMAT, str(exercise.resolve()), test, str(failure), f"failed: {RAISED}" in trace, classes]
+        head = [FORMAT + language(), str(exercise.resolve()), test, str(failure), f"failed: {RAISED}" in trace, classes]
         write_whole(path, json.dumps(head).encode() + b"\n" + data)
 
 
 def stored(path: Path, exercise: Path) -> Stored | None:
-    """None if the file is missing, damaged, or of another version or exercise."""
+    """None if the file is missing, damaged, or of another version, language or exercise."""
     with suppress(OSError, ValueError, TypeError):
         head, _, data = path.read_bytes().partition(b"\n")
         version, file, test, message, raised, classes = json.loads(head)
-        if (version, file) == (FORMAT, str(exercise.resolve())):
+        if (version, file) == (FORMAT + language(), str(exercise.resolve())):
             return Stored(str(test), str(message), raised, classes, data)
     return None
 
