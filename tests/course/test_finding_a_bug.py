@@ -131,3 +131,30 @@ def test_what_a_report_leaves_out_is_counted():
     _, before, last, after = printed_lines(printed.text, 2)
     assert_shows("1999 lines before ... --again", before)
     assert (last, "5 more characters" in after) == ("   7  line", True)
+
+
+@pytest.mark.long
+def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
+    file, right = begun("20_commit", tmp_path)
+    file.write_text(right.replace("self.verdict = record", "self.verdict = record if self.prepared else Abort()"))
+    assert_shows("Question: sends Abort ... gets s1's Abort", lab("grade", file, 2)[1])
+    (trace,) = file.parent.glob("*/Loss*.trace")
+    for _, output in (lab("grade", file, 2, "--again"), lab("replay", trace)):
+        assert re.search(r"count: force Commit[^=]*= s1: verdict=Abort", output)
+        assert "prepared=False" not in output  # it never changes to that
+    assert_shows("does not run in step 999 ... )conclude()", lab("grade", file, 2, "--step", 999)[1])
+    assert "does not run" not in lab("grade", file, 2, "--debug")[1] + lab("replay", trace, "--step", 1)[1]
+
+
+@pytest.mark.long
+def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_either_language(tmp_path, monkeypatch):
+    file, right = begun("21_log", tmp_path)
+    learn = "def learn(self, commit, ctx):\n"
+    file.write_text(right.replace(learn, f"{learn}        if self.me == self.servers[0]: return\n"))
+    typed = "p self.servers.index(self.me)\n"
+    _, output = lab("grade", file, 1, "--debug", typed=typed)
+    assert_shows("CaughtUp ... (Pdb) 0", output)
+    step = re.search(r"Step \d+: (.*)", output)
+    assert step[0] in lab("replay", *file.parent.glob("*/*.trace"), "--debug")[1]
+    monkeypatch.setenv("CONSENSUS_LAB_LANG", "zh")
+    assert_shows(f"不成立 ... {step[1]} ... (Pdb) 0", lab("grade", file, 1, "--debug", typed=typed)[1])
