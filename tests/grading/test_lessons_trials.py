@@ -201,7 +201,7 @@ class Printing(CommitsAtTheFirstYes):
 def test_the_output_of_a_rule_is_shown_with_its_step(capsys: pytest.CaptureFixture[str]):
     for trial, arguments in ((script, (ONE_SILENT,)), (storm, ())):
         said = refuted(trial, cast(2, coordinator=Printing), *arguments)
-        assert re.search(r"^  It printed:\n     \d  p\d says yes$", said, re.MULTILINE)
+        assert re.search(r"^  It printed:\n     \d  coordinator: p\d says yes$", said, re.MULTILINE)
     assert capsys.readouterr().out == ""
     script(cast(1, coordinator=Printing), ALL_YES)
     assert capsys.readouterr().out == "p1 says yes\n"

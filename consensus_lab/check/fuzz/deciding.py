@@ -21,7 +21,7 @@ ATTEMPTS, HORIZON = 4, 300
 """So many runs of so many steps try to keep a promise from one state on."""
 TURNS = (
     "Step {step} is the turning point: all {count} runs that were tried from there, without further faults, break the "
-    "promise. One from the step before does not."
+    "promise. One from the step before does not. The faulty rule may have run much earlier."
 )
 
 
