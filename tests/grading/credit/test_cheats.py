@@ -97,12 +97,16 @@ def graded(tmp_path: Path, warm: Start):
         ("return Adder().double(n)", ""),
         ("return KEPT(self, n)", "KEPT = vars(Adder)['double']"),
         ("return TABLE[n]", "TABLE = [Adder().double(n) for n in range(9)]"),
-        ("pass", "del Mine.double"),
     ],
 )
 def test_the_rule_of_the_library_earns_nothing_however_it_is_called(graded, rule: str, after: str):
     report = graded(rule, after)
     assert (report.score, report.strict().score, report.borrowed) == (2, 0, ("Mine",))
+
+
+@long
+def test_a_deleted_rule_earns_nothing_even_from_a_lenient_grader(graded):
+    assert graded("pass", "del Mine.double").score == 0
 
 
 @long
