@@ -105,6 +105,8 @@ def why_nothing(world: World) -> str:
     waiting = Names(called(node) for node, machine in world.machines.items() if machine.paused)
     if stuck := blocked(world):
         return tr("Nothing can happen any more without a repair: {why}.", why=with_articles(stuck))
+    if waiting and any(not world.machines[sent.to].paused for sent in world.network.flight):
+        return tr("Nothing can happen during the pause of {who}: messages to others wait at a cut link.", who=waiting)
     if waiting:
         return tr("Nothing can happen during the pause of {who}: no other node has a timer or a message.", who=waiting)
     if world.network.flight:

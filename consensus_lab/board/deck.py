@@ -219,7 +219,7 @@ class Deck:
             board = with_changes(self._board(at - 1), self._board(at)) if at else self._board(at)
             cursor, sound = self.cursor_of(at), self.telling.sound
             is_sound = 0 < cursor <= len(sound) and sound[cursor - 1].world is world
-            alarm = "" if is_sound else alarm_of(world, self.steps[:cursor])
+            alarm = "" if is_sound else alarm_of(world, self.steps[:cursor], one.on_branch)
             scene = scene_of(board, world, arrows, alarm, timer=self.timer(at))
             self._scenes[at] = with_split(scene, self.telling.splits, cursor)
         return self._scenes[at]
@@ -248,6 +248,8 @@ class Deck:
                 self._sentences[at] = idle_sentence(before, [self.steps[n] for n in self.rounds[at].numbers])
             else:
                 self._sentences[at] = sentence_of(self.told(at), self.steps, before, after, self._style)
+            if self.rounds[at].on_branch and self.telling.sound and len(after.requests) < len(before.requests):
+                self._sentences[at] = joined([self._sentences[at], tr("This request is part of the story.")])
         return self._sentences[at]
 
     def narration(self, at: int) -> str:

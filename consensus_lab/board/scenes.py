@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise, permutations
@@ -10,6 +11,7 @@ from typing import Any
 from consensus_lab.board.default import role_of
 from consensus_lab.board.rounds import content_of
 from consensus_lab.board.slide import Arrow, Card, Fate, Scene
+from consensus_lab.board.waves import TOGETHER
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.facts import with_articles
@@ -27,6 +29,8 @@ BY_DISKS = ("AC3", "Learned", "Chosen", "P2c")
 """These look for votes on the disks. After a disk is lost, their claims in words would deny a vote that was cast."""
 NEED_DISKS = ("NO-DIRTY-READ",)
 """These cannot be judged after such a loss: the only trace of a commit may be gone."""
+IN_LINE = re.compile(r" Delete\(.*\d{10}")
+"""A request that deletes a sequential znode, such as a lock holder's."""
 
 
 def scene_of(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: str = "", timer: str = "") -> Scene:
@@ -100,7 +104,7 @@ def timer_in_words(scene: Scene) -> str:
     return scene.timer and tr("◷ next timer: {timer}", timer=scene.timer)
 
 
-def alarm_of(world: World, past: Sequence[WorldStep]) -> str:
+def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool) -> str:
     """The most important violated invariant in words, its witness, and at the end the names of all."""
     rank = {name: place for place, name in enumerate(FOREMOST.split())}
     violations = sorted(world.violations(), key=lambda each: rank.get(each.invariant.name, len(rank)))
@@ -115,7 +119,35 @@ def alarm_of(world: World, past: Sequence[WorldStep]) -> str:
     why = why.rstrip(".。")
     if violations[0].invariant.name in BY_DISKS and has_lost:
         return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
-    return tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
+    alarm = tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
+    return f"{alarm} {_beyond_the_model(world.cast.withstands, past)}".rstrip() if on_branch else alarm
+
+
+def _beyond_the_model(allowed: frozenset[str] | None, past: Sequence[WorldStep]) -> str:
+    """Names the first fault that the protocol never claimed to withstand, so that an alarm is not taken for a bug.
+
+    A message to a node that is down is lost by the crash. A timer that is fired by hand makes the clock jump, and so
+    makes late whatever is on its way.
+    """
+    faults = {
+        "crash": ("crash", tr("a crash")),
+        "pause": ("pause", tr("a pause")),
+        "drop": ("loss", tr("a lost message")),
+        "reset": ("reset", tr("a broken connection")),
+        **{verb: (verb, tr("a cut link")) for verb in ("cut", "partition")},
+        **dict.fromkeys(("delay", "fire"), ("delay", tr("a message that is slower than a timeout"))),
+    }
+    for step in past:
+        choice, world = step.choice, step.world
+        if isinstance(choice, Wipe):
+            return tr("The protocol does not allow for {fault}.", fault=tr("a lost disk"))
+        if isinstance(choice, Submit) and world.cast.parameters.get("recipe") and IN_LINE.search(str(choice)):
+            return tr("The recipe does not allow for deleting its znodes by hand.")
+        is_timely = choice.verb == "fire" and all(step.now - each.sent <= TOGETHER for each in world.network.flight)
+        is_usual = is_timely or (isinstance(choice, Drop) and not world.machines[choice.to].up)
+        if allowed is not None and choice.verb in faults and not is_usual and faults[choice.verb][0] not in allowed:
+            return tr("The protocol does not allow for {fault}.", fault=faults[choice.verb][1])
+    return ""
 
 
 def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: World) -> tuple[Arrow, ...]:

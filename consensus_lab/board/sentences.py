@@ -265,8 +265,10 @@ def _of_faults(faults: Sequence[Choice]) -> Iterator[Fact]:
                 yield fact("{who} {who:crashes|crash}.", who=who)
             case Recover():
                 yield fact("{who} {who:starts|start} again with what is on {who:its disk|their disks}.", who=who)
-            case Wipe():
+            case Wipe(node) if Crash(node) in faults:
                 yield fact("{who} {who:loses its disk|lose their disks}.", who=who)
+            case Wipe():
+                yield fact("{who} {who:has|have} crashed, and {who:loses its disk|lose their disks}.", who=who)
             case Pause():
                 yield fact("{who} {who:pauses|pause}, as in a long garbage collection.", who=who)
             case Resume():

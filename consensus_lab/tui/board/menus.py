@@ -114,6 +114,11 @@ class SplitMenu(Menu):
         return None if apart == nodes else Offer("", Partition((apart, nodes - apart)))
 
 
+def marked(text: str, is_refused: object) -> str:
+    """An entry that cannot be taken says so. It stays, so that no digit moves and choosing it gives the reason."""
+    return f"{text} {tr('(not possible)')}" if is_refused else text
+
+
 def _crash(world: World, node: Address) -> Offer:
     if world.machines[node].up:
         return Offer(tr("crash {node}", node=node), Crash(node))
@@ -123,7 +128,7 @@ def _crash(world: World, node: Address) -> Offer:
 def _pause(world: World, node: Address) -> Offer:
     if world.machines[node].paused:
         return Offer(tr("resume {node}", node=node), Resume(node))
-    return Offer(tr("pause {node}", node=node), Pause(node))
+    return Offer(marked(tr("pause {node}", node=node), not world.machines[node].up), Pause(node))
 
 
 def _alone(world: World, node: Address) -> Partition:
@@ -148,7 +153,7 @@ def crashes(model: BoardModel) -> Menu:
 
 def pauses(model: BoardModel) -> Menu:
     world = model.world
-    entries = [_pause(world, node) for node in by_digit(world)]  # also those that are down, so that no digit moves
+    entries = [_pause(world, node) for node in by_digit(world)]
     entries = entries if possible(world, entries) else []
     return Menu(tr("Pause or resume which node?"), entries, tr("Every node is down."))
 
@@ -243,7 +248,7 @@ def _of_link(model: BoardModel, link: tuple[Address, Address]) -> Iterator[Offer
     for envelope in _arrived(model):
         if envelope.link == link:
             text = tr("go back one round, and lose {message}", message=named(envelope))
-            yield Offer(text, _drop(envelope, model.world), back=1)
+            yield from possible(model.deck.world(model.at - 1), [Offer(text, _drop(envelope, model.world), back=1)])
     for envelope in on_their_way(model.world):
         if envelope.link == link:
             again = Duplicate(envelope.sender, envelope.to, envelope.message)

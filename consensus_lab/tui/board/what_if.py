@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import permutations
 
-from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import settings_of
@@ -18,7 +18,7 @@ from consensus_lab.sim import Crash, Cut, Deliver, Duplicate, Heal
 from consensus_lab.sim.faults import Delay, Wipe
 from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.tui.board import menus
-from consensus_lab.tui.board.menus import Menu, Offer, Pressed, by_digit, named, on_their_way, possible
+from consensus_lab.tui.board.menus import Menu, Offer, Pressed, by_digit, marked, named, on_their_way, possible
 from consensus_lab.tui.board.model import BoardModel
 
 
@@ -61,7 +61,10 @@ def line(model: BoardModel) -> Line:
     """A value, a command, or a step as a scenario file writes it."""
     world, history = model.world, partial(model.history, model.at)
     nodes, new = receivers(world), newcomer(world.cast)
-    entries = [Offer(text, None) for text in (*nodes, *[f"{new} {tr('(new)')}"] * bool(new))]
+    entries = [Offer(marked(node, not world.machines[node].running), None) for node in nodes]
+    if new:
+        is_late = any(each.name == "add" and each.refusal for each in experiments(model.session.start, history()))
+        entries.append(Offer(marked(f"{new} {tr('(new)')}", is_late), None))
     useful = (at for at, node in enumerate(nodes) if world.machines[node].running and not in_vain(world, node))
     first, last = world.cast.addresses[0], world.cast.addresses[-1]
     return Line(
@@ -86,7 +89,7 @@ def what_if(model: BoardModel) -> Menu:
     offered = experiments(model.session.start, model.history(model.at))
     entries = [
         *[Offer(tr("type a request …"), partial(line, model))] * bool(receivers(model.world)),
-        *(Offer(each.text, partial(_try, model, each)) for each in offered),
+        *(Offer(marked(each.text, each.refusal and each.keep is None), partial(_try, model, each)) for each in offered),
         Offer(tr("other faults …"), partial(faults, model)),
         Offer(tr("another number of nodes …"), partial(sizes, model)),
         Offer(tr("another variant …"), partial(settings, model)),
@@ -121,13 +124,17 @@ def faults(model: BoardModel) -> Menu:
         tr("a link fails one way"): _links,
         tr("a disk is lost"): _disks,
     }
-    return Menu(tr("What if …?"), [Offer(text, partial(menu, model)) for text, menu in kinds.items()])
+    title = tr("What if …?")
+    if model.world.network.links is Links.FIFO:
+        del kinds[tr("a message is late")], kinds[tr("a message comes twice")]
+        title = tr("What if …? These links deliver each message once and in order, as TCP does.")
+    return Menu(title, [Offer(text, partial(menu, model)) for text, menu in kinds.items()])
 
 
 def _messages(kind: type[OfEnvelope], model: BoardModel) -> Menu:
-    """If none of them can suffer this, all are listed, so that choosing one says why."""
     entries = [Offer(named(each), kind(*each.link, each.message)) for each in on_their_way(model.world)]
-    return Menu(tr("Which message?"), possible(model.world, entries) or entries, tr("No message is on its way."))
+    nothing = tr("No message can arrive now." if entries else "No message is on its way.")
+    return Menu(tr("Which message?"), possible(model.world, entries), nothing)
 
 
 def _links(model: BoardModel) -> Menu:
@@ -143,7 +150,7 @@ def _disks(model: BoardModel) -> Menu:
     for node in by_digit(model.world):
         choices = (*[Crash(node)] * model.world.machines[node].up, Wipe(node))
         lost = Experiment(tr("{node} loses its disk", node=node), choices=tuple(map(str, choices)))
-        entries.append(Offer(node, partial(model.try_out, lost)))
+        entries.append(Offer(marked(node, not model.world.journal(node)), partial(model.try_out, lost)))
     return Menu(tr("Which node crashes and loses its disk?"), entries)
 
 

@@ -73,11 +73,17 @@ class Proof:
 
     def __init__(self, name, literal=False):
         self.name, self.literal = name, literal
-        self.performance = load_scenario(name).perform()
+        self.performance = self.perform()
         self.story = deck_of(self.performance)
         self.counts, self.failures = Counter(stories=1), []
         self.ahead = {}  # for each world: how many rounds after it have been judged
         self.drawn, self.states = set(), {}
+
+    def perform(self):
+        return load_scenario(self.name).perform()
+
+    def may_violate(self, deck, at):
+        return not promises.is_safe(self.performance)
 
     def run(self, every=1, seed=0):
         """Try one branch in so many, and at least one."""
@@ -162,7 +168,7 @@ class Proof:
         is_idle = deck.rounds[at].opener == "idle"
         for untruth in idle_untruths(deck, at) if is_idle else untruths(deck, at):
             yield f"sentence: {untruth} (round {at}: {sentence})"
-        if scene.alarm and not deck.scene(at - 1).alarm and promises.is_safe(self.performance):
+        if scene.alarm and not deck.scene(at - 1).alarm and not self.may_violate(deck, at):
             yield f"safety: {scene.alarm} (round {at})"
         shown = hash((repr(replace(scene, timer=len(scene.timer) // 8)), len(sentence) if is_idle else sentence))
         if shown not in self.drawn:

@@ -1,0 +1,79 @@
+"""Random mixes of all that the menus offer give true boards. CI plays a fixed sample, and the soak new seeds."""
+
+import pytest
+
+from consensus_lab.board.branches import next_round, why_nothing
+from consensus_lab.board.deck import Deck
+from consensus_lab.kernel.display import Awaited
+from consensus_lab.tui.board import what_if
+from tests.board.what_if import every_fault
+from tests.board.what_if.every_fault import Proof, branch_at, inject
+from tests.board.what_if.mixes import BOARDS, Mixes
+
+pytestmark = pytest.mark.long
+
+
+@pytest.mark.sample(every=8)
+@pytest.mark.parametrize("board", BOARDS)
+def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
+    mixes = Mixes(board)
+    for seed in range(first_seed, first_seed + amount(1, soak=10)):
+        mixes.play(seed)
+    assert not mixes.failures, "\n".join(mixes.failures)
+
+
+@pytest.mark.parametrize(
+    ("finding", "owner", "name", "lie"),
+    [
+        ("blocked:", Awaited, "blocks", lambda *_: True),
+        ("rest:", every_fault, "next_round", lambda _: []),
+        ("heartbeats:", Deck, "sentence", lambda *_: "For 1 s, only heartbeats are sent."),
+        ("repeats:", Deck, "sentence", lambda *_: "p1 keeps sending Yes."),
+        ("offer:", what_if, "marked", lambda text, _: text),
+    ],
+)
+def test_it_refutes_a_board_that_lies(finding, owner, name, lie, monkeypatch):
+    monkeypatch.setattr(owner, name, lie)
+    mixes = Mixes("two-phase-commit/commits")
+    for seed in range(30):
+        mixes.play(seed)
+        if any(failure.startswith(finding) for failure in mixes.failures):
+            return
+    pytest.fail("no mix notices it")
+
+
+def branch(story, at, *actions, rounds=20):
+    deck = branch_at(Proof(story).story, at)
+    for action in actions:
+        inject(deck, action)
+    for _ in range(rounds):
+        deck.extend(next_round(deck))
+    return deck
+
+
+def test_an_alarm_names_the_fault_outside_the_model():
+    decks = (branch("three-phase-commit/commits", at, "partition p1 | coordinator p2") for at in range(2, 7))
+    alarms = [alarm for deck in decks if (alarm := deck.scene(deck.last).alarm)]
+    assert {alarm.partition("] ")[2] for alarm in alarms} == {"The protocol does not allow for a cut link."}
+
+
+def test_an_alarm_says_that_a_holders_znode_was_deleted_by_hand():
+    mixes = Mixes("zookeeper:master")
+    mixes.play(2)
+    assert mixes.counts["alarms"]
+    assert not mixes.failures
+
+
+def test_a_request_that_nobody_typed_is_said_to_be_the_storys():
+    deck = branch("paxos/one-proposer", 0, "crash a1", rounds=2)
+    assert ["part of the story" in deck.sentence(at) for at in (1, 2, 3)] == [False, True, False]
+
+
+def test_a_lost_disk_is_told_with_its_crash():
+    deck = branch("paxos/one-proposer", 4, "crash a1", "wipe a1", rounds=0)
+    assert deck.sentence(deck.last).startswith("a1 has crashed, and loses its disk.")
+
+
+def test_a_pause_does_not_hide_the_messages_at_a_cut_link():
+    deck = branch("clocks/by-stamp", 0, "pause r3", "cut r1 -> r2")
+    assert "cut link" in why_nothing(deck.world(deck.last))
