@@ -44,10 +44,14 @@ def say(event: Event) -> str | None:
 
 
 def _answers(event: Event) -> Iterator[Fact]:
-    """What a read returns at once. An answer that still waits for the disk is not told."""
+    """What a read returns, at once or after its wait. An answer that still waits for the disk is not told."""
     for step in event.steps:
-        if isinstance(step.message, m.ReadRequest) and not unwritten(event.after, step.to):
-            for sent in step.sends(m.Response):
+        lines = getattr(event.before.processes.get(step.to), "unanswered", {}).values()
+        reads = {(each.session, each.cxid) for line in lines for each in line if isinstance(each, m.ReadRequest)}
+        for sent in () if unwritten(event.after, step.to) else step.sends(m.Response):
+            if (sent.message.session, sent.message.cxid) in reads:
+                yield step.fact("Now {who} can answer the waiting read: {value}.", value=brief(sent.message.result))
+            elif isinstance(step.message, m.ReadRequest):
                 yield step.fact(
                     "{who} {who:answers|answer} from local data: {value}.", value=brief(sent.message.result)
                 )

@@ -341,10 +341,14 @@ class ZooKeeper(Administration):
         return self._host.sleep(seconds)
 
     async def close(self) -> None:
-        """End the session: its ephemeral nodes go at once."""
-        if self.connected:
-            await self._submit(operations.close_session())
-        elif self.cnxn.state not in ENDED:
+        """End the session: its ephemeral nodes go at once, or at its expiry if no server hears of the end."""
+        try:
+            if self.connected:
+                await self._submit(operations.close_session())
+                return
+        except ConnectionLoss:
+            pass  # the client ends all the same, because a new connection would keep the session alive
+        if self.cnxn.state not in ENDED:
             self.cnxn.end(KeeperState.CLOSED)
 
     async def restart(self) -> None:

@@ -47,6 +47,7 @@ from consensus_lab.zookeeper.simulation.requests import watch_kind
 from consensus_lab.zookeeper.simulation.wire import frame_of_answer, frame_of_event, frame_of_request, requests_in
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse
 
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
@@ -198,7 +199,7 @@ class LiveClient:
                 self._hear_greeting(word)
             case HungUp() | Disconnected():
                 if self.cnxn.state not in ENDED:  # a student's rule need not know that an ended session stays so
-                    self.cnxn.disconnected()
+                    self._disconnect()
                 if not self.ended:
                     self.hang_up()
             case Start() | Tick() | Slept() | Turn() | Written():
@@ -221,10 +222,18 @@ class LiveClient:
                 self._answered = False
                 self._sent.append(Ping())
             else:  # as Apache's after two thirds of the timeout: before the session can be over
-                self.cnxn.disconnected()
-                self._connect()
+                self._disconnect()
+                if self.cnxn.state not in ENDED:
+                    self._connect()
         elif self.cnxn.state not in ENDED:
             self._connect()
+
+    def _disconnect(self) -> None:
+        """A client that has asked to close its session does not connect again, even without an answer."""
+        is_closing = any(packet.type == OpCode.close_session for packet in self.cnxn.pending_queue)
+        self.cnxn.disconnected()
+        if is_closing:
+            self.cnxn.end(KeeperState.CLOSED)
 
     def _connect(self) -> None:
         self.connection += 1

@@ -2,6 +2,8 @@
 
 import pytest
 
+from consensus_lab.board.deck import Deck, Telling
+from consensus_lab.scenarios.free import experiments
 from consensus_lab.scenarios.free.shell_commands import request_for
 from consensus_lab.scenarios.free.typed import examples_in
 from consensus_lab.sim import Submit, World
@@ -138,3 +140,33 @@ def test_a_server_that_has_given_up_no_longer_asks_to_follow():
 
 def test_a_request_that_has_not_arrived_sets_no_watch():
     assert "c2 asks for a persistent watch" in all_said(typed(free("zookeeper", "pause zk"), "c2", "addWatch /a", 0))
+
+
+def test_a_client_whose_close_is_lost_does_not_keep_its_session_alive():
+    deck = typed(free("zookeeper"), "c1", "close", 0)
+    inject(deck, "crash zk")
+    inject(deck, "recover zk")
+    assert "c1's session expires" in all_said(gone_on(deck, 6))
+    assert badges(deck)["c1"] == "closed"
+
+
+def test_a_client_that_hears_no_answer_is_not_said_to_connect():
+    said = all_said(free("zookeeper", "cut zk -> c1", 4))
+    assert "lets c1 keep the old session" in said
+    assert "c1 connects" not in said
+
+
+def test_two_watches_with_one_event_are_both_told():
+    deck = free("zookeeper")
+    for line in "create /a", "get -w /a", "ls -w /a":
+        typed(deck, "c1", line, 1)
+    assert "child watch of c1 fire as one" in all_said(typed(deck, "c2", "delete /a", 1))
+
+
+def test_the_answer_to_a_read_that_has_waited_is_told():
+    deck = free("zab", 8)
+    start, steps = deck.start, deck.steps
+    for line in "add 2", "read":
+        start, kept, new = experiments.carry_out(experiments.typed(line, "n1", start, steps), start, steps)
+        steps = [*kept, *new]
+    assert "n1 can answer the waiting read: 2" in all_said(gone_on(Deck(start, steps, Telling().up_to(0)), 5))

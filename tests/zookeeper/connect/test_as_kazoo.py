@@ -336,6 +336,16 @@ def test_a_transaction_can_be_committed_again_and_its_errors_are_subclasses(stag
     stage.play(story)
 
 
+def test_close_ends_the_client_even_if_its_connection_breaks(stage: Stage) -> None:
+    async def story(zk: Client) -> None:
+        asyncio.get_running_loop().call_soon(zk.cnxn.host.hang_up)
+        await zk.close()
+        with pytest.raises(ConnectionClosedError):
+            await zk.exists("/")
+
+    stage.play(story)
+
+
 def test_the_root_is_never_deleted_and_close_ends_a_running_session(stage: Stage) -> None:
     async def story(zk: Client) -> None:
         assert await zk.ensure_path("/a") == await zk.ensure_path("/a") == "/a"

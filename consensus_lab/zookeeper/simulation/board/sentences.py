@@ -134,7 +134,11 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     absent = in_order(call.client for call in earlier if not _listens(event, call.client))
     if absent:
         yield tr("the server finishes the earlier requests of {who}", who=absent)
-    yield from deeds([call for call in answered if call.client not in absent])
+    greeted = (call for call in answered if isinstance(call.request, m.Connect) and call.request.session)
+    unheard = [call for call in greeted if call.answer.session and not hears_server(event.after, call.client)]
+    if who := in_order(call.client for call in unheard):
+        yield tr("the server lets {who} keep the old session, but its answer cannot arrive now", who=who)
+    yield from deeds([call for call in answered if call.client not in absent and call not in unheard])
     unanswered = [call for call in calls if call.place >= first and call.answer is None]
     if ahead := in_order(call.client for call in unanswered if call.is_turned_away):
         yield tr("the server turns away {who}, who {who:has|have} seen a later zxid than its own", who=ahead)
@@ -172,6 +176,11 @@ def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
     notified = {to for to, message in sent if isinstance(message, m.Event) and message not in held}
     if woken := in_order(name for name in notified if _listens(event, name)):
         yield tr("ZooKeeper wakes {who}", who=woken)
+    before, after = server_of(event.before), server_of(event.after)
+    both = ({*before.data_watches} & {*before.child_watches}) - {*after.data_watches, *after.child_watches}
+    events = [to for moment in moments for to, word in moment.outcome.sent if isinstance(word, m.Event)]
+    if who := in_order(name for _, name in both if name in woken and events.count(name) == 1):
+        yield tr("the data watch and the child watch of {who} fire as one", who=who)
     if deaf := in_order(notified - {*woken}):
         yield tr("the event for {who} cannot arrive now", who=deaf)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):
