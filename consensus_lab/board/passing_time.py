@@ -35,7 +35,7 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
             facts.append(fact("{who} {who:keeps|keep} sending {what}.", who=node, what=what))
         else:
             facts.append(fact("{who} {who:sends|send} {what} again.", who=node, what=what))
-    facts += [fact("No heartbeat from {senders} gets through to {who}.", senders=node, who=to) for node, to in dead]
+    facts += [fact("{who} {who:gets|get} no heartbeat from {senders}.", senders=node, who=to) for node, to in dead]
     return told(facts)
 
 

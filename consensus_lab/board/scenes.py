@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise, permutations
@@ -120,7 +121,11 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool) -> str:
     if violations[0].invariant.name in BY_DISKS and has_lost:
         return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
     alarm = tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
-    return f"{alarm} {_beyond_the_model(world.cast.withstands, past)}".rstrip() if on_branch else alarm
+    if not on_branch or not _beyond_the_model(world.cast.withstands, past):
+        return alarm
+    name = violations[0].invariant.name  # a fault that came after the violation is not its cause
+    onset = bisect_left(past, True, key=lambda step: name in {each.invariant.name for each in step.world.violations()})
+    return f"{alarm} {_beyond_the_model(world.cast.withstands, past[: onset + 1])}".rstrip()
 
 
 def _beyond_the_model(allowed: frozenset[str] | None, past: Sequence[WorldStep]) -> str:

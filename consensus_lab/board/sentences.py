@@ -225,6 +225,10 @@ def _of_disk(before: World, step: WorldStep, style: Style) -> Iterator[Fact]:
         yield fact("Just before that, {who} got {records} onto disk.", who=who, records=saved)
     if not waiting:
         yield fact("{who} {who:keeps|keep} only what is on disk.", DETAIL, who=who)
+    left = {each.serial for each in step.world.network.flight}
+    gone = [each for each in before.network.flight if each.sender == who != each.to and each.serial not in left]
+    if any(not isinstance(each.message, Disconnected) for each in gone):
+        yield fact("What was still on its way from {senders} is lost with the connection.", DETAIL, senders=who)
 
 
 def _still_writing(steps: Sequence[WorldStep], after: World, style: Style) -> Iterator[Fact]:

@@ -183,7 +183,7 @@ def untrue_repeats(deck, at):
             if not any(count > 1 and key[:2] == (node, what) for key, count in counts.items()):
                 yield f"repeats: {node} does not keep sending {what} (round {at})"
     came = [step.choice for step in steps if step.choice.verb == "deliver" and is_heartbeat(step.choice.message)]
-    for senders, who in re.findall(r"No heartbeat from ([^.]*) gets through to ([^.]*)", sentence):
+    for who, senders in re.findall(r"(\w[^.]*) gets? no heartbeat from ([^.]*)", sentence):
         if any(each.sender in re.findall(nodes, senders) and each.to in re.findall(nodes, who) for each in came):
             yield f"heartbeats: one gets through (round {at})"
 
