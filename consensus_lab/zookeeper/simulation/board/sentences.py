@@ -56,7 +56,7 @@ def say(event: Event) -> str | None:
     calls = calls_in(moments)
     served = {call.client for call in calls if call.place >= first}
     asked = [*_of_store(event), *_of_requests(event, calls, first), *_of_server(event, moments[first:])]
-    facts = [*_facts(event, _expiries(event), RESULT), *_facts(event, asked)]
+    facts = [*_facts(event, [*_expiries(event), *_spared(event)], RESULT), *_facts(event, asked)]
     facts += _facts(event, of_clients(event, served, held=holding), RESULT)
     return told(facts or _facts(event, _of_arrivals(event))) or None
 
@@ -110,6 +110,16 @@ def _expiries(event: Event) -> Iterator[str]:
         yield tr("{told}, so ephemeral nodes are deleted", told=expiry) if gone > 1 else one if gone else expiry
     elif any(isinstance(step.message, m.Expire | m.ServerTick) and step.sends(m.OnDisk) for step in event.steps):
         yield tr("a session times out, and its end waits in Sync for the disk")
+
+
+def _spared(event: Any) -> Iterator[str]:
+    """After a pause, the messages that have waited race with the overdue expiries, and may renew the sessions."""
+    old, new = (getattr(view, "machines", {}).get(SERVER) for view in (event.before, event.after))
+    due = [each for each in old.timers if each.since + each.high < old.since] if old else []
+    renewed = [each.timer for each in due if new.armed(each.timer) not in (None, each)]
+    names = {server_of(event.after).sessions[each.session - 1][0] for each in renewed if isinstance(each, m.Expire)}
+    if who := in_order(names & {each.sender for each in event.deliveries}):
+        yield tr("the server, which was paused, hears from {who} before it notices the timeout", who=who)
 
 
 def _of_store(event: Event) -> Iterator[str]:
