@@ -110,6 +110,19 @@ def blocked(world: World) -> str:
     return _without_answers(world, [wait for wait in waits(world) if wait.blocked and wait.absent])
 
 
+def lacks_a_quorum(wait: Wait) -> bool:
+    """Whether some of the nodes would do. Others may have a quorum then, and end this wait with their result."""
+    quorum = wait.awaited.quorum
+    return not wait.awaited.also_asks and any(quorum.reached(quorum.members - {one}) for one in quorum.members)
+
+
+def as_blocked(world: World, stuck: str) -> str:
+    """These words about the nodes that are blocked, after a label that claims no more than is known."""
+    if all(lacks_a_quorum(wait) for wait in waits(world) if wait.blocked):
+        return tr("no quorum: {stuck}", stuck=stuck)
+    return tr("blocked: {stuck}", stuck=stuck)
+
+
 def held_up(world: World) -> str:
     """The same sentence about nodes that miss somebody but are not blocked, for example because a timeout leads on."""
     return _without_answers(world, [wait for wait in waits(world) if wait.missing is None and not wait.blocked])

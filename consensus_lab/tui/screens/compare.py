@@ -12,7 +12,7 @@ from textual.widgets import Footer, Static
 
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.progress import blocked
+from consensus_lab.scenarios.progress import as_blocked, blocked
 from consensus_lab.sim.step_sentences import sentence
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.comparison import Comparison
@@ -87,7 +87,7 @@ class CompareScreen(Dialog[None]):
             text.append(f"≠ {tr('the first difference')}  ", self.colours["changed"])
         stuck = blocked(model.world)
         if stuck:
-            text.append(f"{tr('blocked: {stuck}', stuck=stuck)}  ", self.colours["fault"])
+            text.append(f"{as_blocked(model.world, stuck)}  ", self.colours["fault"])
         return text.append(sentence(session.step, message_text) if session.step else "", self.colours["text"])
 
     def action_travel(self, by: int) -> None:

@@ -8,7 +8,17 @@ from rich.text import Text
 
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.scenarios.progress import Wait, blocked, described, goal_text, held_up, meetings, open_goals, waits
+from consensus_lab.scenarios.progress import (
+    Wait,
+    as_blocked,
+    blocked,
+    described,
+    goal_text,
+    held_up,
+    meetings,
+    open_goals,
+    waits,
+)
 from consensus_lab.sim.step_sentences import listed
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.session import Session
@@ -32,7 +42,7 @@ def in_short(model: ViewModel, colours: Colours) -> Text:
     """The most important part of both lines in a few words: who is blocked, or else which answers are missing."""
     stuck = dict.fromkeys(wait.node for wait in waits(model.world) if wait.blocked)
     if stuck:
-        return Text(tr("blocked: {stuck}", stuck=" ".join(stuck)), colours["fault"])
+        return Text(as_blocked(model.world, " ".join(stuck)), colours["fault"])
     return Text(next(map(_needs, _in_quorums(model)), ""), colours["text"])
 
 
@@ -46,7 +56,7 @@ def headline(session: Session) -> tuple[str, str]:
     if session.violations:
         return tr("✗ violated: {names}", names=listed([v.invariant.name for v in session.violations])), "violated"
     if stuck := blocked(world):
-        return tr("blocked: {stuck}", stuck=stuck), "fault"
+        return as_blocked(world, stuck), "fault"
     if waiting := held_up(world):
         return waiting, "text"
     still_open = open_goals(world)

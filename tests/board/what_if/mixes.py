@@ -18,7 +18,7 @@ from consensus_lab.board.branches import why_nothing
 from consensus_lab.board.waves import is_heartbeat, sends
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
-from consensus_lab.scenarios.progress import awaited_by, waits
+from consensus_lab.scenarios.progress import awaited_by, lacks_a_quorum, waits
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Fire, HealAll
@@ -133,7 +133,7 @@ class Mixes(Proof):
         for at in range(max(first, 1), deck.last + 1):
             yield from self.of_round(deck, at)
             yield from untrue_repeats(deck, at)
-            for wait in (wait for wait in waits(deck.world(at)) if wait.blocked):
+            for wait in (wait for wait in waits(deck.world(at)) if wait.blocked and not lacks_a_quorum(wait)):
                 self.counts["blocked"] += 1
                 still = awaited_by(wait.node, deck.world(deck.last).processes[wait.node])
                 if not any(each.missing(()) != 0 and each.quorum == wait.awaited.quorum for each in still):
