@@ -42,12 +42,13 @@ from consensus_lab.zookeeper.simulation.messages import (
     Written,
 )
 from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
+from consensus_lab.zookeeper.simulation.recipe_errors import close_quietly
 from consensus_lab.zookeeper.simulation.replaced_parts import client_parts, replace_parts
-from consensus_lab.zookeeper.simulation.requests import watch_kind
+from consensus_lab.zookeeper.simulation.requests import Auth, watch_kind
 from consensus_lab.zookeeper.simulation.wire import frame_of_answer, frame_of_event, frame_of_request, requests_in
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
-from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse
 
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
@@ -165,6 +166,10 @@ class LiveClient:
         self._take(word)
         self._run()
         self._sent += requests_in(self.send_thread.take_frames(0.0))
+        for _ in (sent for sent in self._sent if isinstance(sent, Auth)):
+            self.send_thread.receive(frame_of_answer(OpCode.auth, AUTH_XID, Reply()), 0.0)  # success has no message
+            self._run()
+            self._sent += requests_in(self.send_thread.take_frames(0.0))
         xid = self.send_thread.xid
         return Outcome(tuple(self._sent), tuple(self._answers), tuple(self._sleeps), tuple(self._aside), xid)
 
@@ -189,6 +194,8 @@ class LiveClient:
 
     def _act_on(self, word: Any) -> None:
         match word:
+            case Refused("AUTHFAILED"):
+                self.send_thread.receive(frame_of_answer(OpCode.auth, AUTH_XID, word), 0.0)
             case Reply() | Refused():
                 self._hear_answer(word)
             case Event():
@@ -266,6 +273,9 @@ class LiveClient:
 
     def _command(self, word: Any) -> None:
         """Send a request for a command from the screen or a story."""
+        if isinstance(word, Auth):  # it waits in no queue, and is sent again on every connection
+            self.zk.add_auth(word.scheme, word.credential)
+            return
         type, frame = frame_of_request(word)
         path = getattr(word, "path", "")
         kind = watch_kind(word)
@@ -324,6 +334,7 @@ class LiveClient:
             self._watchers(freezer),
             freezer.freeze((self._sleeping, self._turn, self._writing, self._restarted)),
             freezer.freeze(self._stored_by_recipe()),
+            *((info.scheme, info.credential) for info in self.cnxn.auth_infos),
         )
         return self.view(), (hidden, self.me, self.connection, self._greeting, self._answered, self.cnxn.last_zxid)
 
@@ -384,15 +395,3 @@ class LiveClient:
 
 def _doing(view: ClientView) -> str:
     return ", ".join(view.pending) or view.ended or view.place or "nothing"
-
-
-def close_quietly(coroutine: Coroutine[Any, Any, object]) -> None:
-    """Close a coroutine, even if it awaits something while it is closed."""
-    for _ in range(recipe_errors.MOST_CALLS):
-        try:
-            coroutine.close()
-        except RuntimeError:  # it awaits again: "coroutine ignored GeneratorExit"
-            continue
-        except Exception:
-            return
-        return

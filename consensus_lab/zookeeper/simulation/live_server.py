@@ -34,10 +34,10 @@ from consensus_lab.zookeeper.simulation.replaced_parts import replace_parts, ser
 from consensus_lab.zookeeper.simulation.snapshots import restored, saved
 from consensus_lab.zookeeper.simulation.wire import answer_word, event_word, frame_of_request, frames_in
 from consensus_lab.zookeeper.wire.framing import framed
-from consensus_lab.zookeeper.wire.jute import decode, encode
+from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
 from consensus_lab.zookeeper.wire.paths import PROC
-from consensus_lab.zookeeper.wire.records import ConnectRequest, ConnectResponse
+from consensus_lab.zookeeper.wire.records import ConnectRequest, ConnectResponse, TxnHeader
 
 NOBODY: Address = ""
 """The session that creates the nodes that exist from the beginning."""
@@ -88,6 +88,11 @@ class ServerView(NamedTuple):
     connected: tuple[tuple[Address, int], ...] = ()  # the connected clients, with the numbers of their sessions
     expired: int = 0
     buckets: tuple[tuple[int, int], ...] = ()  # if it keeps them: the number of each session, and the ms to its bucket
+
+    def without_dead_watches(self) -> ServerView:
+        """The watches of a connection that the server has closed stay in its tables here, but belong to nobody."""
+        data, child = (tuple(each for each in table if each[1]) for table in (self.data_watches, self.child_watches))
+        return self._replace(data_watches=data, child_watches=child)
 
 
 class Received(NamedTuple):
@@ -219,7 +224,7 @@ class LiveServer:
         self.server.receive(connection, framed(encode(greeting)), self.now)
 
     def _logged(self, record: bytes) -> Logged:
-        header = decode_txn(record).header
+        header = InputArchive(record).read_record(TxnHeader)
         return Logged(record, self.owners.get(header.client_id, NOBODY))
 
     def _say(self) -> Iterator[tuple[Address, Any]]:
@@ -259,6 +264,8 @@ class LiveServer:
             self.events += 1
             return event_word(frame, zxid)
         type = self.asked[client].pop(0)
+        if xid == AUTH_XID and any(frame[12:16]):  # only a login that fails has a message
+            return answer_word(OpCode.auth, frame, zxid, self._owner, exact=self.exact)
         return None if xid in UNASKED else answer_word(type, frame, zxid, self._owner, exact=self.exact)
 
     def _owner(self, id: int) -> int:
@@ -296,7 +303,7 @@ class LiveServer:
         nodes = [
             self._znode(path, node)
             for path, node in tree.nodes.items()
-            if path not in ("", "/") and not path.startswith(PROC)
+            if path not in ("", "/", PROC) and not path.startswith(PROC + "/")
         ]
         data = tuple(watch[:2] for watch in self._watches(tree.data_watches))
         child = tuple(watch[:2] for watch in self._watches(tree.child_watches))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Coroutine
+from typing import Any
 
 from consensus_lab.language.sentences import tr
 
@@ -79,3 +81,15 @@ def place_of(error: BaseException) -> str:
             frames.append(trace.tb_lineno)
         trace = trace.tb_next
     return f"line {frames[-1]}" if frames else ""
+
+
+def close_quietly(coroutine: Coroutine[Any, Any, object]) -> None:
+    """Close a coroutine, even if it awaits something while it is closed."""
+    for _ in range(MOST_CALLS):
+        try:
+            coroutine.close()
+        except RuntimeError:  # it awaits again: "coroutine ignored GeneratorExit"
+            continue
+        except Exception:
+            return
+        return

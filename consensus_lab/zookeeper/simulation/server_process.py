@@ -59,7 +59,7 @@ class ZooKeeperServer(Process):
 
     def displays(self) -> dict[str, Outline | Listing]:
         """The tree of nodes with their sessions and watches, and the list of sessions."""
-        return {"znodes": outline(self.view)}
+        return {"znodes": outline(self.view.without_dead_watches())}
 
     @upon(Start)
     def start(self, start: Start, ctx: Context) -> None:

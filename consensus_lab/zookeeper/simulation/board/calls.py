@@ -48,7 +48,7 @@ def calls_in(moments: Iterable[Moment]) -> list[Call]:
             calls.append(Call(place, client, word, record, is_turned_away=is_ahead))
             unanswered.setdefault(client, []).append(calls[-1])
         for to, message in moment.outcome.sent:
-            if isinstance(message, Reply | Refused | Connected) and unanswered.get(to):
+            if isinstance(message, Reply | Refused | Connected) and unanswered.get(to) and not isinstance(word, Auth):
                 call = unanswered[to].pop(0)
                 call.answer, call.answered_at = message, place
     return calls

@@ -35,11 +35,16 @@ def deeds(calls: list[Call]) -> Iterator[str]:
         elif isinstance(group[0].request, Read) and group[0].error in ("", "NONODE"):
             yield _read(who, group)
         elif group[0].error:
-            is_orphan = group[0].error == "NONODE" and isinstance(group[0].request, m.Create)
-            why = tr("the parent node does not exist") if is_orphan else reason(group[0].error)
-            yield tr("ZooKeeper refuses {who}, because {why}", who=who, why=why)
+            yield tr("ZooKeeper refuses {who}, because {why}", who=who, why=_why(group[0]))
         else:
             yield _done(who, group)
+
+
+def _why(call: Call) -> str:
+    if call.error == "NOAUTH" and isinstance(call.request, m.Create | m.Delete):
+        return tr("the access rights of the parent node forbid it")
+    is_orphan = call.error == "NONODE" and isinstance(call.request, m.Create)
+    return tr("the parent node does not exist") if is_orphan else reason(call.error)
 
 
 def _equal(group: list[Call]) -> list[list[Call]]:
@@ -53,7 +58,7 @@ def _equal(group: list[Call]) -> list[list[Call]]:
         return [group]
     parts: dict[object, list[Call]] = {}
     for own in clients.values():
-        is_general = isinstance(request, m.Connect) or (own[0].error and not isinstance(request, Read))
+        is_general = isinstance(request, m.Connect | m.Multi) or (own[0].error and not isinstance(request, Read))
         parts.setdefault(is_general or repr([call.request for call in own]), []).extend(own)
     return list(parts.values())
 
@@ -82,7 +87,8 @@ def _read(who: Names, group: list[Call]) -> str:
     if group[0].error:
         if request.watch and isinstance(request, m.Exists):
             return tr("{who} {who:watches|watch} {path}, which does not exist", who=who, path=path)
-        return tr("{who} {who:looks|look} for {path} in vain", who=who, path=path)
+        did = tr("{who} {who:looks|look} for {path} in vain", who=who, path=path)
+        return tr("{did}, so no watch is set", did=did) if request.watch else did
     if isinstance(request, m.Exists):
         if request.watch and 1 < len(who) == len(group) == len({call.request.path for call in group}):
             return tr("{who} watch one node each", who=who)
@@ -121,8 +127,19 @@ def _done(who: Names, group: list[Call]) -> str:
         case m.CloseSession():
             return tr("{who} {who:closes its session|close their sessions}", who=who)
         case m.Sync():
-            return tr("{who} {who:asks|ask} the server to catch up", who=who)
-    return tr("; ").join(dict.fromkeys(call.request.arrival(call.client, "ZooKeeper") for call in group))
+            return tr("the server answers the sync of {who}: it is up to date", who=who)
+    return tr("; ").join(dict.fromkeys(map(_granted, group)))
+
+
+def _granted(call: Call) -> str:
+    who, path = call.client, call.request.path
+    if isinstance(call.request, m.GetAcl):
+        return tr("{who} reads the access rights of {path}: {acl}", who=who, path=path, acl=call.answer.value[0])
+    if isinstance(call.request, m.SetAcl):
+        return tr("{who} sets the access rights of {path} to {acl}", who=who, path=path, acl=call.request.acl)
+    if call.request.mode is m.AddWatchMode.PERSISTENT_RECURSIVE:
+        return tr("{who} sets a persistent watch on {path} and all below it", who=who, path=path)
+    return tr("{who} sets a persistent watch on {path}", who=who, path=path)
 
 
 def _transaction(who: Names, group: list[Call]) -> str:

@@ -33,7 +33,7 @@ def server_of(view: View) -> ServerView:
     server: Any = view.processes.get(SERVER)
     if server is not None:
         state: ServerView = server.view
-        return state
+        return state.without_dead_watches()
     return saved_by_server(view)
 
 
@@ -125,7 +125,9 @@ def connection_chip(state: KeeperState) -> Chip:
         return Chip(tr("connecting"), "amber")
     if state is KeeperState.EXPIRED_SESSION:
         return Chip(tr("expired"), "red")
-    if state in (KeeperState.CLOSED, KeeperState.AUTH_FAILED):
+    if state is KeeperState.AUTH_FAILED:
+        return Chip(tr("login failed"), "red")
+    if state is KeeperState.CLOSED:
         return Chip(tr("closed"), "grey")
     return Chip(tr("connected"), "green")
 

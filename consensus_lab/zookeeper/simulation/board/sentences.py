@@ -13,6 +13,7 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.calls import Call, calls_in
 from consensus_lab.zookeeper.simulation.board.deeds import deeds
+from consensus_lab.zookeeper.simulation.board.failures import failures
 from consensus_lab.zookeeper.simulation.board.holders import holding
 from consensus_lab.zookeeper.simulation.board.reading import (
     RECENT,
@@ -20,7 +21,9 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     closed_sessions,
     hears_server,
     held_by,
+    in_flight,
     is_old,
+    is_running,
     past,
     server_of,
     waiting_for_disk,
@@ -58,6 +61,8 @@ def say(event: Event) -> str | None:
     asked = [*_of_store(event), *_of_requests(event, calls, first), *_of_server(event, moments[first:])]
     facts = [*_facts(event, [*_expiries(event), *_spared(event)], RESULT), *_facts(event, asked)]
     facts += _facts(event, of_clients(event, served, held=holding), RESULT)
+    lived = [(name, at) for name in client_names(event.after) for at in past(event.after, name, _count(event, name))]
+    facts += _facts(event, failures(lived))
     return told(facts or _facts(event, _of_arrivals(event))) or None
 
 
@@ -116,7 +121,7 @@ def _spared(event: Any) -> Iterator[str]:
     """After a pause, the messages that have waited race with the overdue expiries, and may renew the sessions."""
     old, new = (getattr(view, "machines", {}).get(SERVER) for view in (event.before, event.after))
     due = [each for each in old.timers if each.since + each.high < old.since] if old else []
-    renewed = [each.timer for each in due if new.armed(each.timer) not in (None, each)]
+    renewed = [each.timer for each in due if new and new.armed(each.timer) not in (None, each)]
     names = {server_of(event.after).sessions[each.session - 1][0] for each in renewed if isinstance(each, m.Expire)}
     if who := in_order(names & {each.sender for each in event.deliveries}):
         yield tr("the server, which was paused, hears from {who} before it notices the timeout", who=who)
@@ -149,6 +154,9 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     if who := in_order(call.client for call in unheard):
         yield tr("the server lets {who} keep the old session, but its answer cannot arrive now", who=who)
     yield from deeds([call for call in answered if call.client not in absent and call not in unheard])
+    running = {call.client for call in answered if call not in unheard and is_running(event.after, call.client)}
+    if who := in_order(name for name in running if not hears_server(event.after, name)):
+        yield tr("the answer for {who} cannot arrive now", who=who)
     unanswered = [call for call in calls if call.place >= first and call.answer is None]
     if ahead := in_order(call.client for call in unanswered if call.is_turned_away):
         yield tr("the server turns away {who}, who {who:has|have} seen a later zxid than its own", who=ahead)
@@ -180,11 +188,16 @@ def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
     for (name, word), outcome, *_ in (each for each in moments if each.word.client in dict(each.before.connected)):
         if isinstance(word, m.SetWatches) and any(isinstance(each, m.Event) for _, each in outcome.sent):
             yield tr("{who} sends its watches again, and has missed a change", who=name)
-        elif isinstance(word, m.Auth | m.SetWatches):
+        elif isinstance(word, m.Auth) and outcome.sent:
+            yield tr("the server refuses the login of {who}, and closes the connection", who=name)
+        elif isinstance(word, m.Auth):
+            yield tr("the server notes the credentials of {who} for this connection", who=name)
+        elif isinstance(word, m.SetWatches):
             yield word.arrival(name, SERVER)
     sent, held = (each for moment in moments for each in moment.outcome.sent), waiting_for_disk(event.after)[1]
     notified = {to for to, message in sent if isinstance(message, m.Event) and message not in held}
-    if woken := in_order(name for name in notified if _listens(event, name)):
+    broken = {to for sender, to, word in in_flight(event.after) if sender == SERVER and isinstance(word, Disconnected)}
+    if woken := in_order(name for name in notified - broken if _listens(event, name)):
         yield tr("ZooKeeper wakes {who}", who=woken)
     before, after = server_of(event.before), server_of(event.after)
     both = ({*before.data_watches} & {*before.child_watches}) - {*after.data_watches, *after.child_watches}

@@ -10,6 +10,7 @@ from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, Watch, n
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
+from consensus_lab.zookeeper.simulation.board.failures import loses_a_call
 from consensus_lab.zookeeper.simulation.board.holders import holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
@@ -29,7 +30,7 @@ from consensus_lab.zookeeper.simulation.board.words import is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.simulation.messages import Delete, Event, Refused, Reply, SetData, Write, Written
-from consensus_lab.zookeeper.wire.paths import parent_of
+from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
 MOST_NODES = 48
 
@@ -44,7 +45,7 @@ def tree_board(view: View) -> Board:
         _mark_unsaved(items, server, saved_by_server(view))
     watches = dict.fromkeys((*server.data_watches, *server.child_watches))
     for path in {path for path, _ in watches} - {node.path for node in shown}:
-        exists = path == "/" or any(node.path == path for node in server.nodes)
+        exists = path in SPECIAL or any(node.path == path for node in server.nodes)
         name = _name(path) if _key(path)[:-1] in items else path
         items[_key(path)] = Item(Chip(name)) if exists else Item(Chip(name, "grey", "dashed"), tr("not there"))
     badges = {name: _badge(name, client, server, view) if client else Chip() for name, client in clients.items()}
@@ -122,6 +123,10 @@ def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
         return Chip(tr("failed"), "red") if client.recipe_ended.startswith("raised") else Chip(tr("finished"), "grey")
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
+    moments = () if client.recipe else reversed(past(view, name, None))
+    last = next((at for at in moments if loses_a_call(at) or isinstance(at.word, Event | Reply | Refused)), None)
+    if last and loses_a_call(last):
+        return Chip(tr("no answer"), "amber")
     read = (moment.word for moment in past_without_pings(view, name) if moment.before.state is KeeperState.CONNECTED)
     heard = [word for word in read if isinstance(word, Event | Reply | Refused)]
     if heard and isinstance(heard[-1], Event):
