@@ -11,6 +11,7 @@ from consensus_lab.kernel.facts import called, fact, told
 from consensus_lab.kernel.picture import Names
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.timer_words import timer_words
 from consensus_lab.sim import Fire, World, WorldStep
 from consensus_lab.sim.pickers import Seeded
 
@@ -42,7 +43,7 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
 def next_timer(world: World, picker: Seeded) -> str:
     """The timer that runs out first, unless a message stops it before. Empty if none is running.
 
-    A timer whose name would be cryptic has a method `on_clock`, which gets its process and words it.
+    A timer may have a method `on_clock`, which gets its process and words it. Otherwise a user's own keeps its name.
     """
     timers = [(due, choice) for due, choice in picker.agenda(world) if isinstance(choice, Fire)]
     if not timers:
@@ -52,7 +53,11 @@ def next_timer(world: World, picker: Seeded) -> str:
     nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
     who = Names(map(called, sorted(nodes)[:MOST_NAMED]))
     process = world.processes[first.node]
-    what = first.timer.on_clock(process) if hasattr(first.timer, "on_clock") else message_text(first.timer)
+    kind, what = type(first.timer), message_text(first.timer)
+    if hasattr(kind, "on_clock"):
+        what = first.timer.on_clock(process)
+    elif kind.__module__.startswith("consensus_lab.protocols."):
+        what = timer_words().get(kind.__name__, what)
     if due <= world.now:
         return tr("{what} at {who}, due now", what=what, who=who)
     return tr("{what} at {who}, in {time}", what=what, who=who, time=time)

@@ -48,7 +48,8 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
     arrived = [(world, step) for world, step in shown if isinstance(step.choice, Deliver | Fire | Submit)]
     arrivals = [_arrival(world, step, before, after) for world, step in arrived]
     faults = [step.choice for _, step in shown if content_of(step.choice) is None and not isinstance(step.choice, Sync)]
-    facts = [*_of_faults(faults), *(each for world, step in shown for each in _of_disk(world, step, style))]
+    blank = [step.choice for world, step in shown if one.on_branch and _finds_nothing(step.choice, world)]
+    facts = [*_of_faults(faults, blank), *(each for world, step in shown for each in _of_disk(world, step, style))]
     said = style.say(_event(arrivals, before, after, one.kind if one.is_phase else "")) if arrivals else None
     if said:
         facts.append(_finished(said))
@@ -169,7 +170,7 @@ def _of_old_messages(numbers: Sequence[int], steps: Sequence[WorldStep], before:
         elif Recover in causes:
             yield fact("What comes from {senders} was sent before the crash.", senders=who)
         elif Fire in causes:
-            yield fact("What comes from {senders} was sent before the timeout.", senders=who)
+            yield fact("What comes from {senders} was sent in an earlier state.", senders=who)
 
 
 def _outdated_by(choice: Deliver, steps: Sequence[WorldStep], number: int, before: World) -> type | None:
@@ -231,6 +232,11 @@ def _of_disk(before: World, step: WorldStep, style: Style) -> Iterator[Fact]:
         yield fact("What was still on its way from {senders} is lost with the connection.", DETAIL, senders=who)
 
 
+def _finds_nothing(choice: Choice, world: World) -> bool:
+    """Such a disk need not be empty: a cast may give a node data to start with, which are in no journal."""
+    return isinstance(choice, Recover) and not world.journal(choice.node)
+
+
 def _still_writing(steps: Sequence[WorldStep], after: World, style: Style) -> Iterator[Fact]:
     """The records that these steps have forced, and that are not on disk at the end of their round."""
     forced = [(step.choice.actor, each.record) for step in steps for each in step.asked if isinstance(each, Force)]
@@ -261,12 +267,14 @@ def of_faults(faults: Sequence[Choice]) -> str:
     return told(_of_faults(faults))
 
 
-def _of_faults(faults: Sequence[Choice]) -> Iterator[Fact]:
+def _of_faults(faults: Sequence[Choice], blank: Sequence[Choice] = ()) -> Iterator[Fact]:
     for fault in faults:
         who = fault.actor
         match fault:
             case Crash():
                 yield fact("{who} {who:crashes|crash}.", who=who)
+            case Recover() if fault in blank:
+                yield fact("{who} {who:starts|start} again with nothing from this run on disk.", who=who)
             case Recover():
                 yield fact("{who} {who:starts|start} again with what is on {who:its disk|their disks}.", who=who)
             case Wipe(node) if Crash(node) in faults:

@@ -117,7 +117,8 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
             if not step.effects:
                 yield step.fact("{who} {who:runs|run} only one transaction here, and {who:ignores|ignore} the request.")
         case m.Yes():
-            yield step.fact("{senders} {senders:votes|vote} yes.")
+            late = step.fact("The yes {senders:vote|votes} of {senders} {senders:reaches|reach} {who} too late.")
+            yield late if _is_late(step) else step.fact("{senders} {senders:votes|vote} yes.")
             yield from (*_unaware(step), *too_late(step))
         case m.No():
             yield step.fact("{senders} {senders:votes|vote} no.")
@@ -132,7 +133,7 @@ def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:acknowledges|acknowledge} the decision.")
         case m.DecisionRequest():
             yield step.fact("{senders} {senders:asks|ask} {who} for the decision.")
-            yield from _unaware(step)
+            yield from (*_unaware(step), *_presumed(step))
             if not step.effects and step.new.state.name not in ("COMMIT", "ABORT", "DONE"):
                 yield step.fact("{who} {who:has|have} no decision to tell.", DETAIL)
     yield from _of_timers(step, m)
@@ -158,6 +159,21 @@ def asked_to_vote(step: Arrival, no: type) -> Iterator[Fact]:
     yield from too_late(step)
     if step.old.state.name == "INIT" and step.sends(no):
         yield step.fact("{who} cannot commit.")
+    elif step.old.state.name == "ABORT" and step.old.willing and step.sends(no):
+        yield step.fact("The abort at {who} came first, and counts as no.")
+
+
+def _is_late(step: Arrival) -> bool:
+    """Whether the receiver had settled on an abort without this vote, even if that is not on its disk yet."""
+    process = step.before.processes.get(step.to)
+    return isinstance(getattr(process, "verdict", None), Abort) and step.sender not in _votes(process)
+
+
+def _presumed(step: Arrival) -> Iterator[Fact]:
+    if hasattr(step.old, "presumes") and step.old.verdict is None and step.old.state.name in ("INIT", "DONE"):
+        for sent in step.sends(step.old.presumes):
+            yield step.fact("{who} {who:does|do} not remember this transaction.")
+            yield step.fact('{who} {who:presumes|presume} "{verdict}".', verdict=word_for(sent.message))
 
 
 def too_late(step: Arrival) -> Iterator[Fact]:

@@ -67,7 +67,7 @@ OPENINGS: dict[type, Callable[[Any, Write], str]] = {
     Submit: lambda c, write: tr("{to} is asked {request} by its client", to=c.to, request=write(c.request)),
     Fire: lambda c, write: tr("{node}'s timer {timer} fires", node=c.node, timer=write(c.timer)),
     Sync: lambda c, write: tr("{node}'s disk has caught up", node=c.node),
-    StartHeartbeats: lambda c, write: tr("the heartbeats that were left out so far begin"),
+    StartHeartbeats: lambda c, write: tr("the heartbeats or timeouts that were left out so far begin"),
     Crash: lambda c, write: (
         tr("{node} crashes, {count} of its unwritten records having reached the disk", node=c.node, count=c.kept)
         if c.kept

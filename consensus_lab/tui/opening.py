@@ -167,10 +167,11 @@ def narration_of(record: Record) -> Mapping[int, list[str]]:
 
 
 def picker_of(record: Record) -> Picker:
-    """The picker that the header of the trace names, if it does."""
+    """The picker that the header of the trace names, if it does. It leaves out the requests that its story does."""
     header = record.header
     seed = re.search(r"seeded (\d+)", header.picker)
-    conditions = CALM
-    if header.scenario in scenario_files():
-        conditions = load_scenario(header.scenario).conditions
-    return Seeded(int(seed[1]) if seed else 1, conditions)
+    story = load_scenario(header.scenario) if header.scenario in scenario_files() else None
+    picker = Seeded(int(seed[1]) if seed else 1, story.conditions if story else CALM)
+    if story and story.cast.requests and isinstance(original := picker_after(story.perform()), Seeded):
+        picker.unasked = original.unasked
+    return picker

@@ -113,8 +113,8 @@ def test_several_slots_are_not_told_as_one():
 def test_an_old_message_is_not_told_as_news():
     deck = branch("three-phase-commit/commits", 2, "pause coordinator", rounds=1)
     inject(deck, "resume coordinator")
-    assert "p1 and p2 was sent before the timeout" in gone_on(deck, 1).sentence(deck.last)
-    assert "sent before" not in all_said(gone_on(deck, 4)).partition("before the timeout")[2]
+    assert "p1 and p2 was sent in an earlier state" in gone_on(deck, 1).sentence(deck.last)
+    assert "was sent" not in all_said(gone_on(deck, 4)).partition("in an earlier state")[2]
     assert "before the crash" in all_said(branch("two-phase-commit/commits", 2, "crash p1", "recover p1", rounds=1))
 
 

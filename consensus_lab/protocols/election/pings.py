@@ -31,9 +31,6 @@ class Tick:
 
     heartbeat = True
 
-    def on_clock(self, process: Any) -> str:
-        return tr("the next ping")
-
 
 @message
 class ReadTimeout:

@@ -7,12 +7,10 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
-from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import ledger
-from consensus_lab.protocols.multi_paxos.messages import Command, Returned, State, in_short
+from consensus_lab.protocols.multi_paxos.messages import Command, LeaseEnds, Returned, State, in_short
 from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say
-from consensus_lab.protocols.multi_paxos.server import PATIENCE
 
 __all__ = ["WORDING", "board", "phase", "say"]
 
@@ -82,10 +80,13 @@ def _command(command: Command, look: Look) -> Chip:
 
 
 def _is_stalled(view: Any, me: Address) -> bool:
-    """Whether a leader is paused, or has just woken up: it has set no timer for as long as its followers wait."""
+    """Whether a leader is paused, or all its confirmed leases had run out when it woke up."""
     machine = getattr(view, "machines", {}).get(me)
-    longest = PATIENCE[0] * MICROSECOND
-    return machine is not None and (machine.paused or all(view.now - each.since > longest for each in machine.timers))
+    if machine is None:
+        return False
+    left = (each.timer for each in machine.timers if each.since + each.high > machine.since)
+    rounds = (timer.round for timer in left if isinstance(timer, LeaseEnds))
+    return machine.paused or not any(view.processes[me].is_confirmed(each) for each in rounds)
 
 
 def _of_server(view: View, me: Address, server: Any) -> Chip:

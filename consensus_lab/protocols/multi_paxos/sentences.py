@@ -38,6 +38,8 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
                 yield step.fact("{who} {who:does|do} not lead yet.", DETAIL)
             elif step.old.state is not m.State.LEADING:
                 yield step.fact("{who} {who:does|do} not lead.", DETAIL)
+            elif step.old == step.new and not isinstance(step.message.operation, m.Get):  # a read may be done anew
+                yield from _repeated(step)
         case m.Reply(number=number) if step.old.request and step.old.request.number == number:
             result = result_of(step.old.request, step.message)
             yield step.fact("{senders} {senders:answers|answer} {who}: {what}.", what=result or tr("done"))
@@ -47,6 +49,15 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{senders} {senders:redirects|redirect} {who} to {leader}.", leader=leader)
         case m.Unanswered():
             yield step.fact("{who} {who:has|have} no answer, and {who:asks|ask} the next server.")
+
+
+def _repeated(step: Arrival) -> Iterator[Fact]:
+    if step.old.is_done(step.message):
+        yield step.fact(
+            "{who} {who:recognizes|recognize} the request of {senders}, and {who:does|do} not apply it again.", RESULT
+        )
+    elif step.message in step.old.waiting:
+        yield step.fact("{who} {who:is|are} already working on the request of {senders}.", RESULT)
 
 
 def result_of(request: m.Request, reply: m.Reply) -> str:
@@ -84,9 +95,12 @@ def _of_phase_1(step: Arrival) -> Iterator[Fact]:
 
 def _of_phase_2(step: Arrival) -> Iterator[Fact]:
     match step.message:
-        case m.Accept(_, slot, command) if step.sends(m.Accepted):
+        case m.Accept(ballot, slot, command) if step.sends(m.Accepted):
             vote = tr("{command} in slot {slot}", command=in_short(command), slot=slot)
-            yield step.fact("{who} {who:votes|vote} for {what}.", what=vote)
+            if (old := step.old.votes.get(slot)) and (old.ballot, old.command) == (ballot, command):
+                yield step.fact("{who} only {who:repeats its vote|repeat their votes} for {what}.", what=vote)
+            else:
+                yield step.fact("{who} {who:votes|vote} for {what}.", what=vote)
         case m.Accept(ballot):
             yield step.fact("{senders} asks {who} to vote in ballot {ballot}.", ballot=brief(ballot))
         case m.Accepted(_, slot):

@@ -183,9 +183,10 @@ def _caution(view: View) -> Chip:
         serves = peer.leads and peer.zab_state is ZabState.BROADCAST
         if serves and not peer.quorum.reached(following(view, me)):
             return Chip(tr("{me} has lost its quorum, and has not stepped down yet.", me=me), "amber")
-    for epoch, counter in (peer.proposal.zxid for peer in up.values() if peer.state is m.State.LOOKING):
-        if epoch > 0 and not counter:
-            return Chip(tr("The zxid {epoch}.0 in a vote is no write, but the start of epoch {epoch}.", epoch=epoch))
+    for me, peer in up.items():
+        epoch, counter = peer.proposal.zxid
+        if peer.state is m.State.LOOKING and me in peer.quorum.members and epoch > 0 and not counter:
+            return Chip(tr("{me}'s vote has zxid {n}.0: the start of epoch {n}, not a write.", me=me, n=epoch))
     return Chip()
 
 

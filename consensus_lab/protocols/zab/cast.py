@@ -93,13 +93,19 @@ def cast(
         eventually=EVENTUALLY,
         stands_for=stands_for,
         asks_again=asks_again,
-        heartbeats=None if ticking else start_ticking,
+        heartbeats=start_ticking,
     )
 
 
 def start_ticking(peer: Process, ctx: Context) -> None:
-    """Let a server ping, and wait for pings, from now on."""
+    """Let a server ping, and wait for pings, from now on.
+
+    Apache's LearnerHandler reads with a timeout of syncLimit, so it hangs up on any silent learner. That begins only
+    here, also in a cast that pings already, because stored traces deliver the pings that it would prevent.
+    """
     if isinstance(peer, Peer):
+        peer.settings = peer.settings._replace(drops_silent=True)
+    if isinstance(peer, Peer) and not peer.settings.ticking:
         peer.settings = peer.settings._replace(ticking=True)
         if peer.zab_state is ZabState.BROADCAST and peer.state is State.LEADING:
             peer.await_tick(ctx)

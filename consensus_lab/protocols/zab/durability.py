@@ -21,8 +21,10 @@ def on_a_quorum_of_disks(view: View) -> str | None:
     quorum = next(iter(everyone(view).values())).quorum_after(txn for _, txn in known)
     for _, txn in known:
         holders = [address for address, disk in held.items() if disk.holds(txn)]
+        if not holders:
+            return f"{render(txn)} was delivered, but no disk has it"
         if not quorum.reached(holders):
-            return f"{render(txn)} was delivered, and is only on {', '.join(holders) or 'no disk'}"
+            return f"{render(txn)} was delivered, and is only on {', '.join(holders)}"
     return None
 
 

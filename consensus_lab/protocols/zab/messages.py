@@ -360,6 +360,3 @@ class Tick:
     """Timer of a leader: half a tick has passed. Apache ZooKeeper 3.9, QuorumPeer.tickTime."""
 
     heartbeat = True
-
-    def on_clock(self, process: Any) -> str:
-        return tr("the next ping")

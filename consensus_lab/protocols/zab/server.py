@@ -50,6 +50,7 @@ class Settings(NamedTuple):
     counter_limit: int = COUNTER_LIMIT
     ticking: bool = True  # False: no pings; only a lost connection shows that a server is down
     connect_tries: int = 5  # connection requests to a leader before a learner looks for another one
+    drops_silent: bool = False  # whether a leader also drops a silent learner that owes no ACK; see `start_ticking`
 
 
 @dataclass

@@ -50,7 +50,7 @@ def test_a_leader_that_is_cut_off_steps_down_and_follows_the_new_one_later(story
 def test_heartbeats_are_one_round_that_ends_before_the_timeout():
     deck = branch("zab/normal", END, "partition n3 | n1 n2", rounds=1)
     assert deck.sentence(deck.last) == "For 9 s, only heartbeats are sent. n1 and n2 get no heartbeat from n3."
-    assert deck.scene(deck.last).timer == "ReadTimeout at n1 and n2, in 1 s"
+    assert deck.scene(deck.last).timer == "the wait to hear the leader at n1 and n2, in 1 s"
     assert not deck.scene(deck.last - 2).timer
 
 

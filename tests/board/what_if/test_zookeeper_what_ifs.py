@@ -85,7 +85,7 @@ def test_zab_explains_a_star_without_a_quorum_and_a_zxid_without_a_write():
     deck = branch("zab/forwarded-from-newleader-on", 0, "crash n2", rounds=12)
     inject(deck, "recover n2")
     inject(gone_on(deck, 10), "crash n3")
-    assert "The zxid 1.0 in a vote is no write" in notes(gone_on(deck, 3))
+    assert "n2's vote has zxid 1.0: the start of epoch 1" in notes(gone_on(deck, 3))
 
 
 def test_a_request_of_an_expired_session_is_ignored():

@@ -18,7 +18,7 @@ def test_a_write_is_committed_exactly_if_a_majority_is_up_and_the_logs_are_then_
     for clicks in (*(each for count in range(4) for each in product(SERVERS, repeat=count)), LONG):
         deck = deck_after(clicks)
         start, end = deck.start, deck.world(deck.last)
-        assert start.cast.heartbeats is None, "the servers ping each other, as real ones do"
+        assert all(each.settings.ticking for each in start.processes.values()), "they ping, as real servers do"
         assert bool(deck.timer(deck.last)) == bool(end.processes)
         assert set(end.processes) == {server for server in SERVERS if clicks.count(server) % 2 == 0}
         assert end.violations() == ()

@@ -1,0 +1,92 @@
+"""A branch names what is repeated, late, presumed or overdue, and only then."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from consensus_lab import protocols
+from consensus_lab.protocols.timer_words import timer_words
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.saving import trace_text
+from tests.board.test_after_faults import all_said, badges, free, scenes
+from tests.board.what_if.every_fault import inject
+from tests.board.what_if.test_branches import branch, gone_on
+
+
+def until_sent(deck, kind):
+    """Go on until a message of this kind is on its way, and name it as a fault does."""
+    for _ in range(20):
+        for sent in deck.world(deck.last).network.flight:
+            if type(sent.message).__name__ == kind and sent.sender != sent.to:
+                return f"{sent.sender} -> {sent.to} {kind}"
+        gone_on(deck, 1)
+    raise AssertionError(f"no {kind} is sent")
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "fault", "kind", "words"),
+    [
+        ("paxos/one-proposer", 1, "duplicate", "Accept", "only repeats its vote for red"),
+        ("multi-paxos/normal", 4, "duplicate", "Accept", "only repeats its vote for"),
+        ("multi-paxos/normal", 3, "duplicate", "Request", "is already working on"),
+        ("multi-paxos/normal", 4, "drop", "Reply", "recognizes the request of c1, and does not apply it again"),
+    ],
+)
+def test_a_repetition_is_told_as_one(story, at, fault, kind, words):
+    deck = branch(story, at, rounds=0)
+    inject(deck, f"{fault} {until_sent(deck, kind)}")
+    assert words not in all_said(deck)
+    assert words in all_said(gone_on(deck, 12))
+
+
+def test_a_yes_is_late_even_if_the_abort_is_not_on_disk_yet():
+    assert "reach the coordinator too late" in all_said(free("two-phase-commit", 2, "fire coordinator VotesOverdue", 1))
+    assert "too late" not in all_said(free("two-phase-commit", 5))
+
+
+def test_the_no_of_a_willing_participant_is_explained():
+    assert "p1 came first, and counts as no" in all_said(free("two-phase-commit", 1, "fire p1 RequestOverdue", 2))
+
+
+def test_a_coordinator_presumes_only_without_a_record():
+    early, late = (
+        all_said(branch("two-phase-commit/commits", at, "crash coordinator", "recover coordinator", rounds=5))
+        for at in (2, 4)
+    )
+    for words in ('presumes "abort"', "with nothing from this run on disk"):
+        assert words in early
+        assert words not in late
+
+
+def test_every_timer_of_our_protocols_has_words():
+    sources = "".join(path.read_text(encoding="utf-8") for path in Path(protocols.__file__).parent.rglob("*.py"))
+    assert set(re.findall(r"set_timer\(([A-Z]\w+)", sources)) == set(timer_words())
+    assert scenes(free("two-phase-commit", 1))[-1].timer == "the wait for votes at the coordinator, in 2 s"
+
+
+def test_a_lease_that_ended_during_a_pause_is_not_drawn():
+    deck = branch("multi-paxos/lease", 2, "pause s1", "resume s1", rounds=0)
+    assert badges(deck)["s1"] == "★ lease"
+    for choice in ("pause s1", "fire s2 GrantEnds", "resume s1"):
+        inject(deck, choice)
+    assert badges(deck)["s1"] == "★ leads"
+
+
+def test_sessions_that_outlive_a_pause_of_the_server_get_a_reason():
+    words = "before it notices the timeout"
+    assert words in all_said(free("zookeeper", 1, "pause zk", 3, "resume zk", 2))
+    assert words not in all_said(free("zookeeper", 1, "pause zk", 1, "resume zk", 2))
+
+
+@pytest.mark.parametrize("ticking", ["yes", "no"])
+def test_a_zab_leader_hangs_up_on_a_silent_follower_that_owes_no_ack(ticking):
+    deck = free("zab", 8, "partition n1 | n2 n3", 7, ticking=ticking)
+    assert set(deck.world(deck.last).processes["n3"].handlers) == {"n2"}
+    assert "n3 stops waiting for an answer from n1" in all_said(deck)
+
+
+def test_a_reopened_trace_leaves_out_the_requests_that_its_story_does(tmp_path):
+    story, path = open_session("transactions/commits"), tmp_path / "saved.trace"
+    path.write_text(trace_text(story, story.branch), encoding="utf-8")
+    assert [to for to, _ in open_session(str(path)).picker.unasked] == ["t2"]
