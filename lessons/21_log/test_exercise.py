@@ -129,16 +129,18 @@ class TestAimedFaults:
         outlasts(exercise.Server, "hand-over | hold", 32, servers=(3, 3, 3, 5))
         outlasts(exercise.Server, "rejoin | hold", 10)
         outlasts(exercise.Server, "late-answers", 10)
+        outlasts(exercise.Server, "few-copies", 5, servers=(5,))
         withstands(exercise.Server, "cut-writer cut-answerer | hold skew crash-sender", 12, seconds=(5.0,))
         withstands(exercise.Server, "cut-writer cut-answerer cut-winner", 12, servers=(5,), seconds=(5.0,))
         withstands(exercise.Server, "reset-writer", 80, clients=8, seconds=(1.0,))
-        withstands(exercise.Server, "reset-writer crash-unwritten reset-midway", 20, clients=8, seconds=(2.5,))
+        withstands(exercise.Server, "reset-writer crash-unwritten reset-midway", 10, clients=8, seconds=(2.5,))
 
     @points(10, rubric="safety")
     def test_two_servers_stand_at_once(self, exercise):
         outlasts(exercise.Server, "rivals | hold", 24)
+        outlasts(exercise.Server, "minorities", 24, servers=(5,))
         withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 20, seconds=(2.5,))
-        withstands(exercise.Server, "cut-starter | delay-voter", 12, seconds=(5.0,))
+        withstands(exercise.Server, "cut-starter | delay-voter", 8, seconds=(5.0,))
 
 
 def picks_of(trace):

@@ -209,3 +209,29 @@ class MixesTheSnapshotIn(Server):
     def compact(self, compact, ctx):
         if self.entries(compact.index - 1, compact.index):  # so that the damage shows in a delivery, not in an error
             super().compact(compact, ctx)
+
+
+@bug("AimedFaults")
+class KeepsOldAcks(Server):
+    """never forgets an acknowledgement, and so counts it for other entries when it leads again"""
+
+    def become(self, state, leader=None):
+        acked = self.acked
+        super().become(state, leader)
+        self.acked = acked
+
+    def forget(self, server):
+        acked = dict(self.acked)
+        super().forget(server)
+        self.acked = acked
+
+
+@bug("AimedFaults")
+class CommitsTheLatestAck(Server):
+    """commits all that one follower acknowledges as soon as a majority has the first of these entries"""
+
+    def count_ack(self, ack, ctx):
+        super().count_ack(ack, ctx)
+        ahead = [other for other, index in self.acked.items() if index > self.delivered]
+        if ack.epoch == self.epoch and ctx.sender in ahead and self.is_quorum(ahead):
+            self.commit(ack.index, ctx)

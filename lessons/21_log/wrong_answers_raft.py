@@ -209,3 +209,13 @@ class VoteNotForced(Server):
     def save(self, record, ctx):
         (ctx.append if isinstance(record, TermRecord) else ctx.force)(record)
         self.change(record)
+
+
+@bug("AimedFaults")
+class KeepsItsVotes(Server):
+    """a candidate that stands again keeps the votes of its last attempt"""
+
+    def stand(self, timeout, ctx):
+        kept = self.votes if self.state is State.CANDIDATE else set()
+        super().stand(timeout, ctx)
+        self.votes |= kept

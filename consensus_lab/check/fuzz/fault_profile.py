@@ -79,6 +79,8 @@ PLOTS = {
     "rejoin": "a former leader comes back with a longer or conflicting log, and its synchronisation is interrupted",
     "late-answers": "a leader gets a follower's answers late, and is cut off when it has acted on them",
     "rivals": "the voters of a new leader restart at once, and elect a second one",
+    "minorities": "a candidate reaches one minority and then another, while the other servers elect a leader",
+    "few-copies": "a leader's entries reach only changing minorities, also when it leads a second time",
 }
 """Whole chains of faults, of which a seed plays at most one: see `plots`."""
 KINDS = MENU | AIMED | AMBUSHES | PLOTS

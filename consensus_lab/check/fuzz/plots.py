@@ -4,8 +4,8 @@ The faults of `aimed` and `ambushes` strike independently, so a bug that needs f
 thousands of seeds. A plot fixes the order, and leaves only the servers and the details to chance. It, too, knows no
 message, record or field: it sees who leads, writes and announces something.
 
-A plot is a generator that yields what it waits for. Every wait has a deadline, so a design to which the plot does not
-fit just gets other faults. The plot makes its own requests, and the faults of the run end when it does.
+A plot is a generator, named after its kind, that yields what it waits for. Every wait has a deadline, so a design that
+the plot does not fit just gets other faults. The plot makes its own requests, and the run's faults end when it does.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.fuzz.aimed import MOMENT
 from consensus_lab.check.fuzz.ambushes import Ambusher
 from consensus_lab.check.fuzz.events import Delivery, Event, disk_sync
-from consensus_lab.check.fuzz.fault_profile import PLOTS, QUANTILES
+from consensus_lab.check.fuzz.fault_profile import QUANTILES
 from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled, start_faults
 from consensus_lab.check.fuzz.nodes import Step
 from consensus_lab.check.fuzz.schedules import Schedule
@@ -56,11 +56,11 @@ class Plotter(Ambusher):
         self._writing: set[Address] = set()
 
     def play(self, schedule: Schedule) -> None:
-        run, plots = self.run, (self._outage, self._hand_over, self._rejoin, self._late_answers, self._rivals)
+        run, plot = self.run, getattr(self, f"_{self.kind.replace('-', '_')}")
         most = schedule.steps or (OUTAGE_EVENTS if self.kind == "outage" else schedule.most_events)
         run.watch, run.profile = self.saw, replace(run.profile, disk=IDLE_DISK)
         start_faults(run)
-        for seconds, until in takewhile(lambda _: run.events < most, plots[list(PLOTS).index(self.kind)]()):
+        for seconds, until in takewhile(lambda _: run.events < most, plot()):
             run.claims.check()
             deadline = run.now + microseconds(seconds)
             while run.events < most and not until():
@@ -220,6 +220,32 @@ class Plotter(Ambusher):
         self._lose_memory([me for me in group if me != first], 1)
         yield from self._reign(group := self._successors(group, first), 2)
         yield from self._reign(self._successors(group, self._leader(group)), 1)
+
+    def _minorities(self) -> Plot:
+        """The first candidate reaches one minority and then another. Their votes must not add up to a majority."""
+        run, few = self.run, max(0, len(self.run.servers) // 2 - 1)
+        yield self._next("sends", run.servers)
+        others = self._others(first := max(run.servers, key=lambda me: self._deeds[me, "sends"]))
+        yield from self._propose(0, first, *others[:few])
+        yield from self._reign(rest := self._others(first, *others[few : 2 * few]) or [first], 2)
+        yield Wait(ELECTION / 3, lambda: self._leaders([first]))
+        yield from self._reign(self._successors(rest, self._leader(rest)), 2)
+
+    def _few_copies(self) -> Plot:
+        """A leader's entries reach only changing minorities, also in its second reign. It must not commit them."""
+        run, few = self.run, max(0, len(self.run.servers) // 2 - 1)
+        yield from self._reign(run.servers, 2)
+        others = self._others(first := self._leader(run.servers))
+        yield from self._propose(1, first, *others[few : 2 * few])
+        yield from self._propose(4, first, *others[:few])
+        yield from self._reign(rest := others[few:] or [first], 1)
+        self._apart([first, *rest])
+        yield self._next("announces", [first])
+        yield from self._propose(1, first, second := self._leader(rest))  # with this entry it wins the next election
+        yield from self._elect(group := [first, *(me for me in rest if me not in (first, second))])
+        yield self._next("is first", group)
+        yield from self._propose(1, *group[: few + 1])
+        yield from self._reign(self._others(*group[: few + 1]) or group, 2)
 
     def _rejoin(self) -> Plot:
         """A former leader comes back with a log that is too long, or in conflict with that of its successor.

@@ -35,6 +35,6 @@ def test_a_world_repeats_it(plot: str, first_seed: int):
 
 
 def test_a_proposer_outlasts_an_outage_of_more_than_a_thousand_ballots():
-    campaign = Campaign(cast_of("paxos", {}), tuple(PLOTS))
+    campaign = Campaign(cast_of("paxos", {}), tuple(PLOTS)[:5])  # with these, seed 7 is that outage
     assert campaign.run([7]) is None
     assert campaign.statistics.timeouts > 1024
