@@ -76,6 +76,7 @@ class TestNoFaults:
     def test_the_answers_are_those_of_one_server(self, exercise):
         survives([stores(exercise, count) for count in (3, 5)], "calm", 6)
         operations = "Put(k, 0); Get(k); Add(k, -5); Add(k, 5); Get(k); Put(x, 0); Get(x); Get(z); Add(z, 0); Get(z)"
+        operations += "; Add(k, 1); Add(k, 1); Get(k)"  # the same operation again is no retry
         script = [line for operation in operations.split("; ") for line in call("c2", operation)]
         performed(stores(exercise, calls=0, first=9), script, 1)
 
@@ -129,6 +130,9 @@ class TestOldLeaders:
         reads_write_nothing(exercise)
         for count, seed, before in ((3, 1, "Get(x)"), (3, 2, "Get(x)"), (5, 1, "Get(x)"), (3, 1, "Put(y, 1)")):
             oversleeps(stores(exercise, count, calls=0), seed, before)
+        for write in ("Put(x, 1)", "Add(x, 0)"):  # they change nothing, as far as the old leader knows
+            oversleeps(stores(exercise, calls=0), 1, after=write)
+        oversleeps(stores(exercise, calls=0), 1, splits=True)
         withstands(exercise, "hand-over | hold", 16, servers=(3, 3, 3, 5), clients=8, calls=0)
         withstands(exercise, "outage", 2, clients=6, calls=0, first=9)
         withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
@@ -233,10 +237,10 @@ def leads_again(played, seed=1):
         performed(played, [*script, f"run {steps}", *loss, *reads, "run for 0.2 s"], seed)
 
 
-def oversleeps(played, seed, before="Get(x)"):
+def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False):
     """The leader stands still in the middle of a read, while the others elect a new one and change the value.
 
-    When it wakes, it gets a read of another client and the next read of the same client. Only then come its timers,
+    When it wakes, it gets `after` from another client and the next read of the same one. Only then come its timers,
     and what the others have sent for the first read. With five servers, one follower sleeps with it, and still takes
     it for the leader. If only writes come `before`, it stands still in its very first read.
     """
@@ -247,7 +251,9 @@ def oversleeps(played, seed, before="Get(x)"):
     script += [*links("cut", ["c2"], few), *links("cut", few, many), *(f"pause {server}" for server in few)]
     script += [*call("c1", "Put(x, 2)"), "run until c2.open = None", *links("cut", ["c2", "c3"], many)]
     script += [*links("reset", ["c2"], few), *links("heal", ["c2"], few)]  # the retries of the first read are lost
-    script += ["submit c3 Call(Get(x))", "submit c2 Call(Get(x))", *(f"resume {server}" for server in few)]
+    if splits:  # the others lose their new leader, too, so only their promises tell of it
+        script += [*links("cut", many[:1], many[1:]), *links("cut", many[1:], many[:1]), "run for 2 s"]
+    script += [f"submit c3 Call({after})", "submit c2 Call(Get(x))", *(f"resume {server}" for server in few)]
     script += [f"deliver c3 -> {few[0]} Request"]
     script += ["run for 0.06 s", *links("heal", many, few), *links("heal", few, many)]
-    performed(played, [*script, "run for 0.5 s"], seed, before)
+    performed(played, [*script, "run for 0.5 s", "submit c1 Call(Get(x))", "run for 0.2 s"], seed, before)

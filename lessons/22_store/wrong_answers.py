@@ -9,7 +9,7 @@ from solution_quorum import Store as QuorumStore
 from consensus_lab.grading.projects import bug
 from consensus_lab.kernel import Recovered, message, upon
 from consensus_lab.kernel.client import Reply
-from consensus_lab.protocols.replicated_log.store import Get, command_for, request_in
+from consensus_lab.protocols.replicated_log.store import Get, Put, command_for, request_in
 
 
 def answer_at_once(store, read, ctx):
@@ -305,3 +305,24 @@ class KeepsFourRows(Store):
         super().apply_once(request)
         if len(self.replies) > 4:
             del self.replies[next(iter(self.replies))]
+
+
+@bug("OldLeaders")
+class SkipsAPutOfTheSameValue(Store):
+    """answers a Put at once if the key already has that value in its own memory"""
+
+    def write(self, request, ctx):
+        put = request.operation
+        if isinstance(put, Put) and self.values.get(put.key) == put.value:
+            ctx.send(request.client, Reply(request.number))
+        else:
+            super().write(request, ctx)
+
+
+@bug("OldLeaders")
+class ConfirmsWithoutALeader(Store):
+    """confirms anybody while it knows no leader"""
+
+    def confirm(self, question, ctx):
+        if self.promise() <= question.promise or not (self.leads or self.log.leader):
+            ctx.reply(Confirmed(question.promise, question.read))
