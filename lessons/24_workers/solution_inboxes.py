@@ -27,7 +27,10 @@ class Program:
                 await self.zk.restart()
 
     async def lead(self, choose, lost):
-        zk, inboxes = self.zk, {}
+        await self.give_out(choose, lost, inboxes={})  # another master may have filled them since its last term
+
+    async def give_out(self, choose, lost, inboxes):
+        zk = self.zk
         while True:
             changes = Watcher(), Watcher(), Watcher()
             alive = await zk.get_children("/alive", watch=changes[0])

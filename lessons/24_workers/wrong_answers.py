@@ -316,3 +316,52 @@ class Polls(Program):
         while not (task := (await again(self.zk.get, self.mine))[0]):
             await self.zk.sleep(1)
         return task.decode()
+
+
+@bug("OneWorker")
+class SplitsAtAColon(Program):
+    """takes a colon in its assignment for the end of the task's name"""
+
+    async def next_task(self):
+        return (await super().next_task()).partition(":")[0]
+
+
+@bug("SideBySide")
+class TriesThreeTimes(Program):
+    """gives up its transaction after three tries, and then finds the same assignment again"""
+
+    async def finish(self, task, result):
+        for _ in range(3):
+            count, stat = await again(self.zk.get, "/count")
+            writes = self.zk.transaction().create(f"/results/{task}", result).delete(f"/tasks/{task}")
+            writes.set_data("/count", b"%d" % (int(count) + 1), stat.version).set_data(self.mine, b"")
+            with suppress(ConnectionLoss):
+                await writes.commit()
+            if await again(self.zk.exists, f"/results/{task}"):
+                return
+
+
+@bug("MastersFail")
+class RemembersItsLastTerm(Inboxes):
+    """a master keeps its copy of the inboxes when its session expires, and trusts it in its next term of office"""
+
+    kept = None
+
+    async def lead(self, choose, lost):
+        if self.kept is None or self.kept[0] == self.zk.me:
+            self.kept = self.zk.me, {}
+        await self.give_out(choose, lost, self.kept[1])
+
+
+@bug("WorkersFail")
+class StopsAtAVanishedWorker(Program):
+    """reads no further workers once one has vanished, so their tasks seem to wait"""
+
+    async def workers(self, watchers):
+        free, taken = {}, set()
+        with suppress(NoNodeError):
+            for worker in await self.watch(self.zk.get_children, "/workers", watchers):
+                task, stat = await self.watch(self.zk.get, f"/workers/{worker}", watchers)
+                taken.add(task.decode())
+                free |= {} if task else {worker: stat.version}
+        return free, taken

@@ -45,6 +45,10 @@ CAUSES = {
     "HerdOfMasters": "NO HERD: the master's crash has woken c2, c3",
     "HerdOfWorkers": "NO HERD: one task has woken c4, c5, c6, c7",
     "RereadsAllResults": "COSTS: one task has taken more than 60 requests, most of them from c1",
+    "SplitsAtAColon": "NoNodeError: /tasks/",
+    "StopsAtAVanishedWorker": "NO WASTE",
+    "TriesThreeTimes": "NO WASTE",
+    "RemembersItsLastTerm": "NodeExistsError",
 }
 SIMULATED = [stage.name for stage in WORKERS.exercises[:-1]]
 

@@ -4,20 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import product
 
 from consensus_lab.grading.projects.runs import seed_offset
 from consensus_lab.grading.promises.recipes.adversary import always_lost, by_chance, first_lost
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice
 from consensus_lab.grading.promises.recipes.report import refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, Step
+from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run, Step
 from consensus_lab.grading.promises.recipes.workers.cases import Case, Costs, Trouble
-from consensus_lab.grading.promises.recipes.workers.host import MASTER
+from consensus_lab.grading.promises.recipes.workers.host import ECHO, MASTER
 from consensus_lab.grading.promises.recipes.workers.promises import is_working
 from consensus_lab.grading.promises.recipes.workers.retelling import retold
 
 MOST_POINTS = 60
 """Of a longer run only the writes and some other points get a fault, so that a talkative program is graded in time."""
+IN_A_ROW = 12
+ODD_TASKS = {"t1": ECHO, "t10": ECHO + b" \xff\0:,|/\n", " a:b,c;d|e=f@g#h_i-j.k+l~'\"\\ ": b"job", "t": b""}
+"""Names, data and results that are empty, begin alike, or contain whatever a program may use as a separator."""
 
 
 def withstands(program: type, trouble: Trouble, runs: int) -> None:
@@ -40,24 +44,50 @@ def _wins(program: type, games: Iterator[Game]) -> None:
 
 
 def _games(program: type, trouble: Trouble, runs: int) -> Iterator[Game]:
-    case = Case(trouble, Dice(0, 0, ODDITIES))
-    game = partial(Game, program, case)
+    game = partial(Game, program, case := Case(trouble, Dice(0, 0, ODDITIES)))
     yield game().play((), [*case.starts, *case.tasks])
     yield game().play(case.tasks, case.starts)
-    yield _with_slow_work(game(), [*case.starts, *case.tasks])
-    yield _with_slow_work(game(), [*case.tasks, *case.starts])
-    if trouble.losses:
-        yield from _each_fault(program, case)
+    odd: list[Act] = [partial(case.submits, task=name, data=data) for name, data in ODD_TASKS.items()]
+    for acts in ([*case.starts, *case.tasks], [*case.tasks, *case.starts], [*case.starts, *odd]):
+        yield _with_slow_work(game(), acts)
+    yield from _each_fault(program, case) if trouble.losses else ()
     if trouble.losses and not trouble.mortal:
         yield from (always_lost(game(), requests) for requests in (WRITES, READS))
     yield from by_chance(program, partial(Case, trouble), trouble.losses, runs, seed_offset())
+    yield from (_comings_and_goings if trouble.mortal else _each_write_thwarted)(program, case)
 
 
-def _with_slow_work(game: Game, acts: Iterable[Act]) -> Game:
+def _comings_and_goings(program: type, case: Case) -> Iterator[Game]:
+    """What a process knows gets stale: it regains its role in a later session, or a worker crashes while it reads."""
+    acts, victims = list(case.starts), [each for each in case.clients if case.roles[each] == case.trouble.mortal[-1]]
+    for at, victim in enumerate(victims[:2] * 4, 1):
+        acts += [partial(case.submits, task=f"t{at}", data=b"job"), partial(Run.take, step=Step.EXPIRE, client=victim)]
+    yield _with_slow_work(Game(program, case), acts)
+    moves = _with_slow_work(Game(program, case), [*case.starts, *case.spares, case.tasks[0]]).moves
+    places = [at for at, move in enumerate(moves) if move == (Step.GO_ON, "c1") and case.tasks[0] in moves[:at]]
+    for place, victim in product(places[:MOST_POINTS], () if "c1" in victims else victims):
+        yield _with_slow_work(Game(program, case).make(moves[:place]), [ClientMove(Step.CRASH, victim)])
+
+
+def _each_write_thwarted(program: type, case: Case) -> Iterator[Game]:
+    """Each write of a calm run is lost many times in a row. Without losses, a whole task overtakes it each time."""
+    calm, loses = Game(program, case).play((), acts := [*case.starts, case.tasks[0]]), case.trouble.losses
+    for place, move in enumerate(calm.moves):
+        if place in calm.writes and isinstance(move, ClientMove) and (loses or acts[-1] in calm.moves[:place]):
+            game, victim, turn = Game(program, case).make(calm.moves[:place]), move.client, 1
+            kind = type(game.run.next_request(victim))
+            while game.error is None and turn <= IN_A_ROW and victim in game.run.busy():
+                if isinstance(game.run.next_request(victim), kind):
+                    task = partial(case.submits, task=f"t{(turn := turn + 1)}", data=b"job")
+                    game.make([ClientMove(Step.LOSE_REQUEST, victim) if loses else task]).calm(victim)
+                game.move(move)
+            yield game.play((), acts)
+
+
+def _with_slow_work(game: Game, acts: Iterable[ClientMove | Act]) -> Game:
     """No `do` returns before all acts have happened, and all else is calm. Then they return at the same time."""
     for act in acts:
-        game.move(act)
-        _calm_but_for_work(game)
+        _calm_but_for_work(game.make([act]))
     return game.play(())
 
 

@@ -10,6 +10,7 @@ from consensus_lab.zookeeper.simulation.called import Caller
 
 TASKS, RESULTS, COUNT = "/tasks", "/results", "/count"
 MASTER, WORKER = "master", "worker"
+ECHO = b"echo "  # if the data of a task begins with this, its result is the rest
 
 
 @dataclass(frozen=True)
@@ -62,6 +63,7 @@ class Host(Caller):
             self.notes.append(Began(task, data))
             result = f"{self.zk.me}#{len(self.notes) // 2 + 1}".encode()
             await self.zk.sleep(0.1)
+            result = data.removeprefix(ECHO) if data.startswith(ECHO) else result
             self.notes.append(Finished(task, result))
             return result
 
