@@ -15,6 +15,7 @@ from consensus_lab.board.scenes import (
     alarm_of,
     arrows_of,
     lost_with_connection,
+    not_overtaken,
     scene_of,
     with_blocked,
     with_split,
@@ -211,7 +212,7 @@ class Deck:
         """The picture of a round."""
         if at not in self._scenes:
             one, world = self.told(at), self.world(at)
-            shown = [self.steps[number] for number in one.shown]
+            shown = [*not_overtaken([(self._recorded(n), self.steps[n]) for n in one.shown])]
             lost = [each for n in one.shown for each in lost_with_connection(self._recorded(n), self.steps[n])]
             arrows = tuple(lost) or arrows_of(shown, [self.steps[number] for number in one.numbers], world)
             if one.opener == "fold" and len({type(content_of(step.choice)) for step in shown}) > 1:

@@ -181,6 +181,18 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
     return tuple(kept.values())
 
 
+def not_overtaken(steps: Sequence[tuple[World, WorldStep]]) -> Iterator[WorldStep]:
+    """Leaves out a message that arrives after a newer one of its kind, whose effect it would seem to have had."""
+    newest: dict[object, int] = {}
+    for before, step in steps:
+        if isinstance(step.choice, Deliver) and not (step.refusal or hasattr(step.choice.message, "for_one_slot")):
+            sent = step.choice.envelope(before)
+            if sent.serial < newest.get(key := (sent.link, type(sent.message)), 0):
+                continue
+            newest[key] = sent.serial
+        yield step
+
+
 def lost_with_connection(before: World, step: WorldStep) -> Iterator[Arrow]:
     """If a connection breaks in this step: the first message that was on its way in each direction."""
     if isinstance(step.choice, Reset):

@@ -54,12 +54,12 @@ def test_a_client_that_has_given_up_does_not_wait():
 
 
 def test_a_paused_leader_is_not_shown_with_a_lease():
-    assert badges(free("multi-paxos", 9, "pause s1", 6, reads="lease"))["s1"] == "‖ ★ leads"
+    assert badges(free("multi-paxos", 9, "pause s1", 6, reads="lease"))["s1"] == "‖ ★ leads 1.s1"
 
 
 def test_a_leader_that_wakes_up_is_not_shown_with_its_old_lease():
     shown = badges(free("multi-paxos", 9, "pause s1", 6, "resume s1", reads="lease"))
-    assert (shown["s1"], shown["s2"]) == ("★ leads", "★ lease")
+    assert (shown["s1"], shown["s2"]) == ("★ leads 1.s1", "★ lease 2.s2")
 
 
 def test_a_lost_disk_does_not_make_an_earlier_read_dirty():

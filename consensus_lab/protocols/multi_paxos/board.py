@@ -93,7 +93,9 @@ def _of_server(view: View, me: Address, server: Any) -> Chip:
     """A stalled leader has not noticed the end of its lease, so its memory is no evidence of one."""
     if server.state is State.LEADING:
         has_lease = hasattr(server, "holds_lease") and server.holds_lease() and not _is_stalled(view, me)
-        return Chip(tr("★ lease") if has_lease else tr("★ leads"))
+        text = tr("★ lease") if has_lease else tr("★ leads")
+        has_rival = sum(each.state is State.LEADING for each in ledger.servers(view).values()) > 1
+        return Chip(f"{text} {brief(server.ballot)}" if has_rival else text)
     if server.state is State.PREPARING:
         return Chip(tr("tries {ballot}", ballot=brief(server.ballot)), "amber")
     return Chip(tr("follower"), "grey")  # a role: there may be nobody to follow

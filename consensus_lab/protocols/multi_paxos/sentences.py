@@ -103,9 +103,12 @@ def _of_phase_2(step: Arrival) -> Iterator[Fact]:
                 yield step.fact("{who} {who:votes|vote} for {what}.", what=vote)
         case m.Accept(ballot):
             yield step.fact("{senders} asks {who} to vote in ballot {ballot}.", ballot=brief(ballot))
-        case m.Accepted(_, slot):
+        case m.Accepted(ballot, slot):
             yield step.fact(
-                "{senders} {senders:confirms|confirm} {what:the vote in slot|the votes in slots} {what}.", what=slot
+                "{who} {who:counts its|count their} own {what:vote in slot|votes in slots} {what}."
+                if step.sender == step.to and step.old.leads and step.old.ballot == ballot
+                else "{senders} {senders:confirms|confirm} {what:the vote in slot|the votes in slots} {what}.",
+                what=slot,
             )
             if slot in step.old.proposals and slot not in step.new.proposals:
                 yield step.fact("{who} {who:has|have} a majority for {what:slot|slots} {what}.", RESULT, what=slot)
@@ -148,6 +151,9 @@ def _of_results(before: View, after: View) -> Iterator[Fact]:
             yield fact("Now {who} {who:leads|lead}.", RESULT, who=who)
         elif new.state is not old.state is m.State.LEADING and new.seen > old.ballot:
             yield fact("{who} {who:has|have} heard of a higher ballot, and {who:steps|step} down.", RESULT, who=who)
+        by_index = hasattr(new, "is_confirmed") and not hasattr(new, "holds_lease")  # a lease is confirmed all the time
+        if by_index and new.is_confirmed(new.round) and not old.is_confirmed(new.round):
+            yield fact("A majority has confirmed {who} as leader for the read.", who=who)
         if new.applied == old.applied + 1:
             yield fact("{who} {who:applies|apply} slot {slot}.", RESULT, who=who, slot=new.applied)
         elif new.applied > old.applied:

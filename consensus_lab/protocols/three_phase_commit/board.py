@@ -30,6 +30,8 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case m.PreCommit():
             yield step.fact("{senders} {senders:tells|tell} {who} that all have voted yes.")
             yield from commitment_board.too_late(step)
+            if step.old.state is m.State.ABORT and step.to not in dict(step.before.decisions):
+                yield step.fact("That comes too late for {who}.")
         case m.PreAck():
             yield step.fact("{senders} {senders:acknowledges|acknowledge} PreCommit.")
         case m.PreAcksOverdue():

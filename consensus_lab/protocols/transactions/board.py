@@ -85,7 +85,7 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case Done():
             yield step.fact("The store answers {who}.")
         case Disconnected() if "store" not in (step.sender, step.to):
-            yield step.fact("{who} {who:needs|need} no connection to {senders}.", DETAIL)
+            yield step.fact("{who} {who:talks|talk} only to the store, and {who:does|do} not miss {senders}.", DETAIL)
         case Overdue():
             yield step.fact("{who} {who:has|have} waited in vain.")
     yield from _of_store(step)

@@ -13,7 +13,7 @@ from consensus_lab.kernel import Address, Disconnected, Links
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.free.experiments import submitted
+from consensus_lab.scenarios.free.experiments import Experiment, submitted
 from consensus_lab.scenarios.further_requests import requests_for
 from consensus_lab.sim import (
     Choice,
@@ -28,6 +28,7 @@ from consensus_lab.sim import (
     Reset,
     Resume,
     Submit,
+    Sync,
     World,
 )
 from consensus_lab.sim.moves import distinct
@@ -168,7 +169,8 @@ def timers(model: BoardModel) -> Menu:
     world = model.world
     running = [(node, armed.timer) for node, machine in world.machines.items() for armed in machine.timers]
     entries = [Offer(f"{node}: {message_text(timer)}", Fire(node, timer)) for node, timer in running]
-    return Menu(tr("Which timer fires?"), possible(world, entries), tr("No timer can fire now."))
+    title = tr("Which timer fires? The clock jumps ahead, so others may run out, too.")
+    return Menu(title, possible(world, entries), tr("No timer can fire now."))
 
 
 def requests(model: BoardModel) -> Menu:
@@ -208,10 +210,21 @@ def _drop(envelope: Envelope, world: World) -> Drop | Reset:
     return Drop(envelope.sender, envelope.to, envelope.message)
 
 
+def _waiting_for_disks(model: BoardModel) -> Iterator[Offer]:
+    """Such a message may leave and arrive within the next round, so this is the only moment to offer its loss."""
+    for sync in (Sync(node) for node, machine in model.world.machines.items() if machine.running and machine.unwritten):
+        after = model.world.step(sync).world
+        for each in on_their_way(after):
+            if each.serial > model.world.serial and (drop := _drop(each, after)).refusal(after) is None:
+                text = tr("{message} (once the disk has written)", message=named(each))
+                yield Offer(text, partial(model.try_out, Experiment(str(drop), choices=(str(sync), str(drop)))))
+
+
 def losses(model: BoardModel) -> Menu:
-    """The messages on their way. If there are none, those of the round in sight can be lost instead."""
+    """The messages on their way or about to leave. If there are none, those of the round in sight can be lost."""
     world = model.world
     flying = possible(world, [Offer(named(each), _drop(each, world)) for each in on_their_way(world)])
+    flying += _waiting_for_disks(model)
     if flying and world.network.links is Links.FIFO:
         return Menu(tr("Lose which message? Its connection breaks, as in TCP."), flying)
     if flying:

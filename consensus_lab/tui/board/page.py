@@ -40,6 +40,7 @@ def page(model: BoardModel, menu: Menu | None, width: int, height: int, speed: f
     else:
         notices = _notices(model, inner)
         shows_keys = not (notices.lines and model.in_the_story)
+        rows = 1 if notices.lines else rows  # so that the picture keeps its size
         first, ways = keys, [notices.add(_keys(model, inner, rows)) if shows_keys else notices]
     foot = next((way for way in ways if first + len(way.lines) <= height), ways[-1]).indented(indent)
     is_keys = first == keys
