@@ -144,8 +144,9 @@ def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
 
 def _of_results(before: View, after: View) -> Iterator[Fact]:
     """These may come from heartbeats, which a round does not show."""
-    earlier = ledger.servers(before)
-    for who, new in ledger.servers(after).items():
+    earlier: dict[str, Any] = {**ledger.servers(before)}
+    later: dict[str, Any] = {**ledger.servers(after)}
+    for who, new in later.items():
         old = earlier.get(who, new)
         if old.state is not new.state is m.State.LEADING:
             yield fact("Now {who} {who:leads|lead}.", RESULT, who=who)
