@@ -45,8 +45,8 @@ VERDICTS = {
     ),  # an extra stage that does not pass. Nobody can tell whether it was begun
 }
 MOST_PRINTED = 10
-UNSAFE = re.compile(r"(?!ANSWERED)\w+ ?[(（]", re.ASCII)
-"""How the report of a violated invariant begins. A stage that is not begun may stall, but breaks no invariant."""
+UNSAFE = re.compile(r"(?!ANSWERED)\w+ ?[(（]|.*\wError\b", re.ASCII)
+"""The first line of a violated invariant or of a rule that raised. A stage that is not begun at most stalls."""
 
 
 def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:

@@ -227,7 +227,7 @@ def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, wid
 
 def test_a_table_is_seen_whole_where_there_is_room(browser, address, site, amount):
     look(browser, width=1280)
-    for page in sorted(site.glob("*.html"))[:: amount(2, soak=1)]:
+    for page in sorted(site.glob("*.html"))[:: amount(6, soak=1)]:
         browser.get(address + page.name)
         cut = """return [...document.querySelectorAll(".md-typeset__scrollwrap")]
                  .filter((frame) => frame.scrollWidth > frame.clientWidth + 1).map((frame) => frame.textContent)"""

@@ -175,7 +175,7 @@ def _waiting(stall: Stall, start: World) -> list[str]:
     repeats = _repeats(calm, end.cast)
     if not repeats:
         return lines
-    seconds = f"{(end.now - calm[0].now) / MICROSECOND:.1f}"
+    seconds = f"{max((end.now - calm[0].now) / MICROSECOND, 0.1):.1f}"
     return [
         *lines,
         tr("What repeats in {seconds} s (the last of each kind):", seconds=seconds),
