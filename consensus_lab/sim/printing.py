@@ -58,6 +58,10 @@ class Printed(io.TextIOBase):
             self.echo.write(text)
         return len(text)
 
+    def muted(self) -> redirect_stdout[io.StringIO]:
+        """Drop the output of code that repeats earlier steps. `ObjectState` looks for this on `sys.stdout`."""
+        return redirect_stdout(io.StringIO())
+
     def show(self) -> None:
         """Print all of it again: to be called after the run."""
         sys.stdout.write("".join(self.text.values()))

@@ -12,7 +12,9 @@ longer. If a run can stay in such states for ever, the search reaches its limit,
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Hashable
+from contextlib import nullcontext
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 
@@ -96,10 +98,11 @@ class ObjectState(Generic[T]):
         return after, outcome
 
     def _again(self) -> T:
-        """Create the object again, and repeat all its messages."""
-        live = self._make()
-        for word in self.words():
-            live.tell(word)
+        """Create the object again, and repeat all its messages. What they print does not belong to the present step."""
+        with getattr(sys.stdout, "muted", nullcontext)():  # see sim/printing.py, which this layer may not import
+            live = self._make()
+            for word in self.words():
+                live.tell(word)
         live.check(self.state)
         return live
 
