@@ -58,7 +58,7 @@ class Events:
             self.collected = self.collected or event["collected"]
         elif "files" in event:
             self.files, self.left_out = event["files"], event.get("left_out", [])
-            self.warnings = event.get("warnings", [])
+            self.warnings = list(event.get("warnings", []))
         elif "warning" in event:
             self.warnings.append(event["warning"])
         elif "offered" in event:

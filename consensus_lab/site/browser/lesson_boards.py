@@ -22,10 +22,11 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.export import export
-from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.sim import Choice, World
 from consensus_lab.sim.moves import OfEnvelope
+from consensus_lab.sim.printing import printed_in
 from consensus_lab.site.browser.offers import in_words
 from consensus_lab.site.browser.questions import translated_in
 
@@ -36,8 +37,16 @@ def play(book: Workbook, target: str) -> Json:
     """What ``consensus-lab play TARGET`` shows in the student's folder."""
     with chdir(book.exercise.parent):
         performance = scenario_of(target).perform()
-    run = {"data": translated_in(export(performance)), "deck": export_deck(deck_of(performance)), "step": 0}
+    run = with_prints(performance) | {"step": 0}
     return run | {"title": translated(performance.scenario.title), "failure": performance.failure}
+
+
+def with_prints(performance: Performance) -> Json:
+    """A run of the student's code for the site's player, with what each step prints."""
+    data, before = translated_in(export(performance)), performance.start
+    for frame, step in zip(data["frames"], performance.trace, strict=True):
+        frame["printed"], before = printed_in(before, step), step.world
+    return {"data": data, "deck": export_deck(deck_of(performance))}
 
 
 def _run(deck: Deck) -> Json:

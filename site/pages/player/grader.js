@@ -59,6 +59,16 @@
       return { ...verdict, failures: verdict.tests.filter(({ status }) => status !== "pass" && status !== "skip") };
     }
 
+    // A verdict's `offered` without a verdict. No exercise has this name, so pytest collects the tests and runs none.
+    async offered() {
+      const question = { call: `${GRADING}.verdicts:verdict`, only: "-", records: [], depth: DEPTHS[0] }, events = [];
+      await this.#inTurn(async (ask) => {
+        await ask(question, { fresh: true, tell: ({ log }) => events.push(...log) });
+        await ask({ call: "builtins:bool" }, { fresh: true }); // the next call must not find what pytest has left
+      }, { signal: null });
+      return events.find((event) => event.offered)?.offered;
+    }
+
     async draw({ title, files, foreign, trace, step }) {
       return { ...await this.call(`${GRADING}.verdicts:drawn`, { files, foreign, trace, step }), title };
     }

@@ -49,7 +49,7 @@
       const { story } = this, position = this.player.position - story.first;
       if (this.diagram?.story !== story || this.drawnFor !== this.player.clientWidth) this.draw();
       this.diagram.show(position);
-      lab.renew(this.fact, this.bare(story.frame(position)));
+      lab.renew(this.fact, [...this.bare(story.frame(position)), ...this.prints(story.frame(position))]);
       this.promises(position);
       this.nodes.replaceChildren(...story.data.lanes.map((lane) => lab.card(story, lane, position)));
       this.follow(position);
@@ -68,6 +68,13 @@
       const parts = [time, lab.element("code", "", frame.choice.replace(/->/g, "→"))];
       if (frame.rule) parts.push(lab.element("span", "tp-why", frame.why ? `${frame.rule}: ${lab.tr(frame.why)}` : frame.rule));
       return parts;
+    }
+
+    // What a student's code has printed. If any step prints, all keep the room, so that the diagram does not jump.
+    prints(frame) {
+      if (!this.story.frames.some(({ printed }) => printed?.length)) return [];
+      const lines = (frame?.printed ?? []).map((line) => `> ${line}`);
+      return [Object.assign(lab.element("samp", "tp-printed", lines.join("\n")), { tabIndex: 0 })];
     }
 
     // The invariants hold until one is refuted; then the witness stays in sight. A cast may have claims that this story

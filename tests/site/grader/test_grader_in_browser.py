@@ -128,7 +128,8 @@ while limits.processor_time() < 6:
 
 def test_a_breakpoint_is_skipped_with_advice_that_fits_a_page(tab):
     verdict = tab.at(PING.name).grade(sending("breakpoint()\n1 / 0"), **FIRST)
-    assert "this page has no debugger" in verdict["printed"]
+    (warning,) = verdict["warnings"]
+    assert "this page has no debugger" in warning
     assert "--again" not in str(verdict)
 
 

@@ -39,6 +39,7 @@ def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     student.find("[data-lesson]").send_keys(Keys.ENTER)
     student.find(".work-step[aria-current]")
     assert violations() == []
+    assert student.read(".work-points") == "0 of 9 points"
     student.type("ctx.")
     assert "broadcast" in student.read(".cm-tooltip")
     student.press("send(self.")
@@ -46,11 +47,13 @@ def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     student.press("server, Requets(seat))", Keys.ESCAPE, Keys.TAB, Keys.ENTER)
     assert "Did you mean Request?" in student.read(".work-verdict")
     assert "Requets" in student.read(".code-wrong")
-    student.paste(answered(f"breakpoint(); {RIGHT}"))
-    assert "use print() instead" in student.run()
+    student.paste(answered("breakpoint()"))
+    assert student.run().count("Use print() instead") == 1
+    student.find("#panel-board svg.board")
+    assert "Nothing has happened yet" not in student.read("#panel-board")
     student.paste(answered(RIGHT).replace("send_request", "send_reqest"))
     assert "has no method send_request" in student.run()
-    assert not student.all(".work-solve")
+    assert not student.all(".work-solve, .work-other")
 
     student.paste(answered(RIGHT))
     ActionChains(browser).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
@@ -73,6 +76,9 @@ def test_a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(
     assert f"seen {MARKUP}" in student.read(".work-verdict")
     student.find("#panel-board svg.board")
     assert student.read("#panel-board").startswith("Failed test: ")
+    browser.find_element("xpath", "//*[@id='panel-board']//button[.='Steps']").click()
+    student.press(Keys.HOME, Keys.RIGHT)
+    assert student.read(".tp-printed") == f"> caller: seen {MARKUP}"
     assert not student.all(".work img")
     student.menu("palette")
     assert violations() == []

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.long
 
 KEY = "consensus-lab:/course/:lesson:00_ping"
 NO_PYTHON = """window.ConsensusLab ??= {}; addEventListener("DOMContentLoaded", () => {
-    ConsensusLab.Grader = class { start() { return new Promise(() => {}); } }; });"""
+    ConsensusLab.Grader = class { start() { return new Promise(() => {}); } offered() { return this.start(); } }; });"""
 """Python never finishes loading."""
 
 

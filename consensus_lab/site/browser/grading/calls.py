@@ -19,6 +19,7 @@ from consensus_lab.grading.packs import MODULE
 from consensus_lab.grading.warm_process import warm_up
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
@@ -53,7 +54,7 @@ def answer(lesson: str, question: str) -> str:
     random.seed()  # as in a new process
     try:
         book = _workbook(_lesson(lesson), values.pop("files", {}))
-        with rule_limit():
+        with rule_limit(), breakpoints():
             return json.dumps(getattr(import_module(module), function)(book, **values))
     except (BadInput, GraderFailed, RuleFailed) as error:
         return json.dumps({"wrong": translated(str(error))})

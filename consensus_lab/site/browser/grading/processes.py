@@ -21,7 +21,6 @@ import pytest
 
 from consensus_lab.grading.child_process import Running
 from consensus_lab.grading.credit.signed_log import SignedLog, signed_events
-from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import time_limit
 
 
@@ -51,7 +50,6 @@ def replaying(records: Iterator[Record], depth: int, command: list[str], output:
     record = next(records, None)
     if record is None:
         sys.setrecursionlimit(depth)
-        sys.breakpointhook = _no_debugger
         pytest.main([*arguments, "-p", "no:faulthandler"], [_Sender(log, key, options["--lab-traces"].absolute())])
         raise AskAgain
     with log.open("ab") as file:
@@ -60,10 +58,6 @@ def replaying(records: Iterator[Record], depth: int, command: list[str], output:
             signed.write(event)
     Path(f"{log}.stack").write_text(record.stack, encoding="utf-8")
     yield record
-
-
-def _no_debugger(*_arguments: object, **_options: object) -> None:
-    raise RuntimeError(tr("this page has no debugger; use print() instead of breakpoint()"))
 
 
 @dataclass(eq=False)

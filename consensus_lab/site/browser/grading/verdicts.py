@@ -9,8 +9,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.board.deck import deck_of
-from consensus_lab.board.svg.export import export_deck
 from consensus_lab.grading.difference_from_library import difference_in, without_the_answer
 from consensus_lab.grading.events import Events, is_read_first
 from consensus_lab.grading.findings import command_in, without_the_run
@@ -18,10 +16,9 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.site.browser.grading.processes import AskAgain, Record, replaying
-from consensus_lab.site.browser.questions import translated_in
+from consensus_lab.site.browser.lesson_boards import with_prints
 
 Json = dict[str, Any]
 PLACE = re.compile(r"(?<![\w/])(\w+\.py)(?:, line |\W{0,2}第 ?)(\d+)")
@@ -47,7 +44,8 @@ def verdict(book: Workbook, records: list[Json], depth: int, **options: Any) -> 
         "offered": events.offered,
         "tests": tests,
         "survived": book.survived(report),
-        "printed": "\n".join([*report.warnings, *[result.printed for result in report.results if result.printed][:1]]),
+        "warnings": report.warnings,
+        "printed": next((result.printed for result in report.results if result.printed), ""),
     }
 
 
@@ -112,5 +110,4 @@ def drawn(book: Workbook, trace: str, step: int) -> Json:
     file = book.traces / "failure.trace"
     file.write_text(trace, encoding="utf-8")
     performance = recorded_scenario(file).perform()
-    data, deck = translated_in(export(performance)), export_deck(deck_of(performance))
-    return {"data": data, "deck": deck, "step": min(step, len(performance.trace))}
+    return with_prints(performance) | {"step": min(step, len(performance.trace))}

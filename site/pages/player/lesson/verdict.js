@@ -39,7 +39,7 @@
       const first = failed.find((test) => test.written) ?? failed[0], about = graded.find(({ name }) => graded.length === 1 || name === first?.exercise);
       if (about && about !== bench.exercise && first?.status !== "error") bench.choose(about);
       Object.assign(this, { report, files, points, installed: installed && make("p.work-aside", installed) });
-      if (first) this.failure(failed.filter((test) => test.exercise === first.exercise && test.written === first.written), 0);
+      if (first) this.failure(distinct(failed.filter((test) => test.exercise === first.exercise && test.written === first.written)), 0);
       else if (!tests.length) this.put(make("h2", lab.tr("Not graded")), null, this.installed);
       else this.success(tests);
     }
@@ -53,7 +53,7 @@
           : [lab.tr("Download"), () => lab.lesson.files.offerDownload(bench), lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
       const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
       this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
-        remarks.map((remark) => make("p", remark)), !next && !changed && nextPage(), this.installed, prints(this.report));
+        remarks.map((remark) => make("p", remark)), !next && !changed && nextPage(), this.installed, warnings(this.report), prints(this.report));
     }
 
     failure(failures, at) {
@@ -66,7 +66,7 @@
       const hasPassed = bench.work.record.earlier.some(({ exercise }) => exercise === test.exercise);
       this.put(heading, [line && button("work-line.work-quiet", lab.tr("Go to line {line}", { line }), () => { bench.openFile(test.file); bench.editor.goToLine(line); }),
         others && button("work-other.work-plain", `${lab.tr("Failure {number} of {count}", place)} ›`, () => this.failure(failures, (at + 1) % failures.length))],
-      make("p", sentence), prints(test), test.written && test.details && make("details", { open }, make("summary", lab.tr("Details")), listing(test.details)), this.installed,
+      make("p", sentence), warnings(this.report), prints(test), test.written && test.details && make("details.work-details", { open }, make("summary", lab.tr("Details")), listing(test.details)), this.installed,
       hasPassed && button("work-passed.work-plain", lab.tr("See the last version that passed"), () => lab.lesson.versions(bench, test.exercise)));
       bench.editor.markLine(bench.file === test.file && line);
       const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
@@ -81,6 +81,11 @@
     const link = document.querySelector(".md-footer__link--next"), title = link?.querySelector(".md-ellipsis")?.textContent.trim();
     return title && make("div.work-row", make("a.work-onward.work-plain", { href: link.href }, lab.tr("Next in the course: {title}", { title })));
   }
+
+  // A misspelt rule fails all its tests with the same words.
+  function distinct(tests) { return tests.filter((test, at) => tests.findIndex(({ message }) => message === test.message) === at); }
+
+  function warnings(report) { return report.warnings.map((warning) => make("p.work-aside", warning)); }
 
   function prints(test) { return test.printed && make("details.work-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(test.printed)); }
 

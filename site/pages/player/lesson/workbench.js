@@ -43,7 +43,10 @@
       const { lesson, work } = this;
       this.choose(lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
       if (work.files[MAIN] === lesson.shipped) this.showTab("handout");
+      const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
+      const offered = !knowsPoints && !work.linked && await this.engine.grader.offered().catch(() => null); // Run reports a failure
+      if (offered) work.change((record) => this.rememberPoints(record, offered));
     }
 
     // -- what is known ---------------------------------------------------------------------------------------------------
@@ -179,10 +182,14 @@
       this.allButton.ariaDisabled = String(running);
     }
 
+    rememberPoints(record, offered) {
+      record.worth = { ...record.worth, ...offered };
+      record.points = this.lesson.exercises.flatMap(({ name, extra }) => (!extra && record.worth[name]) || []).reduce((sum, points) => sum + points, 0);
+    }
+
     // As on the command line, an exercise that could not be judged keeps its old mark.
     remember(record, report, files) {
-      record.worth = { ...record.worth, ...report.offered };
-      record.points = this.lesson.exercises.flatMap(({ name, extra }) => (!extra && record.worth[name]) || []).reduce((sum, points) => sum + points, 0);
+      this.rememberPoints(record, report.offered);
       for (const { name, extra } of this.lesson.exercises) {
         const tests = report.tests.filter((test) => test.exercise === name), has = (...kinds) => tests.some(({ status }) => kinds.includes(status));
         if (!tests.length || (has("unjudged") && !has("fail", "error"))) continue;
