@@ -221,7 +221,7 @@ class TestListeningProposer:
     @pytest.mark.parametrize(
         ("values", "heard"),
         [(("red", "blue"), ("a1", "a2")), (("blue", "red"), ("a2", "a1"))],
-        ids=["it is told last", "it is told first"],
+        ids=["a1 reports first", "a2 reports first"],
     )
     def test_it_proposes_the_value_of_the_highest_vote(self, exercise, values, heard):
         """P2c holds when two different votes are reported"""
