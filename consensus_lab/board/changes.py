@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import PENCIL, Board, Chip, Grid, Path, Tree
+from collections.abc import Mapping
+
+from consensus_lab.kernel.picture import PENCIL, Board, Chip, Grid, Item, Path, Tree, Watch
 from consensus_lab.language.sentences import tr
 
 
@@ -13,6 +15,9 @@ def with_changes(old: Board, new: Board) -> Board:
     if isinstance(old.body, Tree) and isinstance(new.body, Tree):
         tree = _tree(old.body, new.body)
         count = sum(watch.fires for watch in tree.watches)
+        count += sum(
+            _fires(old.body, new.body, watch, tree.items) for watch in {*old.body.doubled} - {*new.body.doubled}
+        )
         fired = tr("{count} watch fires" if count == 1 else "{count} watches fire", count=count)
         note = Chip(" · ".join(filter(None, (fired, new.note.text))), "amber")
         return new._replace(body=tree, note=note if count and new.note.tone != "red" else new.note)
@@ -41,11 +46,16 @@ def _tree(old: Tree, new: Tree) -> Tree:
     fired = (
         watch._replace(fires=True)
         for watch in old.watches
-        if watch not in new.watches and watch.path in items and _has_changed(old, new, watch.path)
-        if not any(item.chip.text.startswith(PENCIL) for item in items.values())  # then its event waits for the disk
-        if new.notified is None or new.notified.get(watch.node, 0) > (old.notified or {}).get(watch.node, 0)
+        if watch not in new.watches and watch.path in items and _fires(old, new, watch, items)
     )
     return Tree(items, (*new.watches, *fired))
+
+
+def _fires(old: Tree, new: Tree, watch: Watch, drawn: Mapping[Path, Item]) -> bool:
+    """Whether a watch that has vanished was used up by an event."""
+    waits_for_disk = any(item.chip.text.startswith(PENCIL) for item in drawn.values())
+    is_told = new.notified is None or new.notified.get(watch.node, 0) > (old.notified or {}).get(watch.node, 0)
+    return is_told and not waits_for_disk and _has_changed(old, new, watch.path)
 
 
 def _differs(old: Tree, new: Tree, path: Path) -> bool:

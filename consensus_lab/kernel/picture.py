@@ -106,6 +106,7 @@ class Tree(NamedTuple):
     items: Mapping[Path, Item]
     watches: tuple[Watch, ...] = ()
     notified: Mapping[Address, int] | None = None  # if given: the events so far. A watch fires only if one is added
+    doubled: tuple[Watch, ...] = ()  # those that are drawn once, but stand for two watches
 
 
 class Field(NamedTuple):

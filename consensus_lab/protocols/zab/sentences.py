@@ -115,7 +115,7 @@ def _arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
             yield from _of_broadcast(message, is_queued, values)
             yield from _of_clients(message, values)
     if message in getattr(event.after.processes.get(to), "waiting", ()):
-        yield fact("{who} {who:serves|serve} no clients now, so the request waits.", **values)
+        yield fact("{who} {who:serves|serve} no clients now, so the client must wait.", **values)
     lines = getattr(event.after.processes.get(to), "unanswered", {})
     if isinstance(message, m.ReadRequest) and message in lines.get(message.session, ()):
         yield fact("The read waits for an earlier request of the same client.")

@@ -170,3 +170,37 @@ def test_the_answer_to_a_read_that_has_waited_is_told():
         start, kept, new = experiments.carry_out(experiments.typed(line, "n1", start, steps), start, steps)
         steps = [*kept, *new]
     assert "n1 can answer the waiting read: 2" in all_said(gone_on(Deck(start, steps, Telling().up_to(0)), 5))
+
+
+@pytest.mark.parametrize(("change", "note"), [("delete /a", "2 watches fire"), ("set /a x", "1 watch fires")])
+def test_each_of_two_watches_on_one_node_is_counted(change, note):
+    deck = free("zookeeper")
+    for line in "create /a", "get -w /a", "ls -w /a":
+        typed(deck, "c1", line, 1)
+    assert scenes(typed(deck, "c2", change, 1))[-1].board.note.text.startswith(note)
+
+
+@pytest.mark.parametrize("line", ["ls /", "create /b"])
+def test_an_empty_read_is_not_taken_for_the_answer_to_a_later_request(line):
+    deck = typed(typed(free("zookeeper"), "c1", "create /a", 1), "c1", "get /a", 1)
+    assert badges(deck)["c1"] == "read no data"
+    assert badges(typed(deck, "c1", line, 1))["c1"] != "read no data"
+
+
+def test_an_interrupted_master_is_not_said_to_have_finished():
+    deck = free("zookeeper:master", 4, "crash zk", 2, "recover zk", 6)
+    assert "c1 has left the election" in all_said(deck)
+    assert "c1 has finished" not in all_said(deck)
+    assert badges(deck)["c1"] == "has left"
+
+
+def test_a_late_event_is_named():
+    said = all_said(free("zookeeper:barrier", 1, "cut zk -> c2", 3, "heal all", 2))
+    assert "event NodeDeleted for /barrier reaches c2" in said
+
+
+def test_a_server_without_a_leader_is_not_said_to_keep_a_request():
+    deck = free("zab", 1)
+    read = experiments.typed("read", "n1", deck.start, deck.steps)
+    start, kept, new = experiments.carry_out(read, deck.start, deck.steps)
+    assert "the client must wait" in all_said(Deck(start, [*kept, *new], Telling().up_to(0)))

@@ -8,7 +8,8 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.simulation.board.reading import held_by, in_flight, past_without_pings, server_of
+from consensus_lab.zookeeper.simulation.board.reading import held_by, in_flight, past, past_without_pings, server_of
+from consensus_lab.zookeeper.simulation.board.words import is_election
 from consensus_lab.zookeeper.simulation.cast import STORE
 from consensus_lab.zookeeper.simulation.messages import Delete, GetChildren, Reply
 from consensus_lab.zookeeper.wire.paths import parent_of
@@ -54,6 +55,16 @@ def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
             case Delete() if not has_node:
                 granted = False
     return (path,) if path and granted else ()
+
+
+def has_left_election(view: View, name: Address) -> bool:
+    """Whether a client's last Delete was that of its node in an election.
+
+    A master's program also ends without an error when it is interrupted, so "finished" would claim too much.
+    """
+    sent = (word for moment in past(view, name, None) for word in moment.outcome.sent)
+    deleted = [word.path for word in sent if isinstance(word, Delete)]
+    return any(IN_LINE.search(path) and is_election((parent_of(path),)) for path in deleted[-1:])
 
 
 def is_stale(view: View, name: Address) -> bool:

@@ -14,7 +14,7 @@ from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.calls import Call, calls_in
 from consensus_lab.zookeeper.simulation.board.deeds import deeds
 from consensus_lab.zookeeper.simulation.board.failures import failures
-from consensus_lab.zookeeper.simulation.board.holders import holding
+from consensus_lab.zookeeper.simulation.board.holders import has_left_election, holding
 from consensus_lab.zookeeper.simulation.board.reading import (
     RECENT,
     client_names,
@@ -28,6 +28,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     server_of,
     waiting_for_disk,
 )
+from consensus_lab.zookeeper.simulation.board.watches import NAMES
 from consensus_lab.zookeeper.simulation.board.words import in_order, is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.object_state import Moment
@@ -222,7 +223,8 @@ def of_clients(
         if name in event.before.processes and name in event.after.processes:
             for change in (*_of_connection(event, name, name in served), *_of_recipe(event, name, held)):
                 if change not in left_out:
-                    changes.setdefault(change, []).append(name)
+                    has_left = change == "finished" and has_left_election(event.after, name)
+                    changes.setdefault("left" if has_left else change, []).append(name)
     for change, names in changes.items():
         who = Names(names)
         yield {
@@ -237,6 +239,7 @@ def of_clients(
             "expired": tr("{who} {who:learns that its session has|learn that their sessions have} expired", who=who),
             "connected": tr("{who} {who:is|are} connected", who=who),
             "finished": tr("{who} {who:has|have} finished", who=who),
+            "left": tr("{who} {who:has|have} left the election", who=who),
             "failed": tr("{who} {who:gives|give} up with an error", who=who),
         }[change]
 
@@ -290,7 +293,12 @@ def _of_arrivals(event: Event) -> Iterator[str]:
     deaf = in_order(name for name in at(m.Event, m.Reply, m.Refused, m.Connected) if not _listens(event, name))
     yield from [tr("{who} {who:ignores|ignore} what comes on an old connection", who=deaf)] if deaf else ()
     if who := in_order({*at(m.Event)} - {*deaf}):
-        yield tr("the event reaches {who}", who=who)
+        words = (each.message for each in event.deliveries if each.to in who)
+        (kind, path), *others = {
+            (NAMES.get(word.type, word.type), word.path) for word in words if isinstance(word, m.Event)
+        }
+        named = tr("the event {kind} for {path} reaches {who}", kind=kind, path=path, who=who)
+        yield tr("events reach {who}", who=who) if others else named
     if who := in_order({*at(m.Reply, m.Refused, m.Written, m.Connected)} - {*deaf}):
         yield tr("{who} {who:gets its answer|get their answers}", who=who)
     if who := in_order(each.sender for each in event.deliveries if isinstance(each.message, m.Ping)):

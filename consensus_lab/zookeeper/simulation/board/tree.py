@@ -11,7 +11,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation.board.failures import loses_a_call
-from consensus_lab.zookeeper.simulation.board.holders import holding, is_stale
+from consensus_lab.zookeeper.simulation.board.holders import has_left_election, holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     closed_sessions,
@@ -43,7 +43,7 @@ def tree_board(view: View) -> Board:
     items = {_key(node.path): _item(node, server, view) for node in shown}
     if unwritten(view, SERVER):
         _mark_unsaved(items, server, saved_by_server(view))
-    watches = dict.fromkeys((*server.data_watches, *server.child_watches))
+    watches = Counter((*server.data_watches, *server.child_watches))
     for path in {path for path, _ in watches} - {node.path for node in shown}:
         exists = path in SPECIAL or any(node.path == path for node in server.nodes)
         name = _name(path) if _key(path)[:-1] in items else path
@@ -56,7 +56,8 @@ def tree_board(view: View) -> Board:
     if not is_running(view, SERVER):
         badges[SERVER] = Chip()
     told = Counter(to for each in past(view, SERVER, None) for to, word in each.outcome.sent if isinstance(word, Event))
-    tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches), told)
+    doubled = tuple(Watch(client, _key(path)) for (path, client), count in watches.items() if count > 1)
+    tree = Tree(items, tuple(Watch(client, _key(path)) for path, client in watches), told, doubled)
     legend = (Chip(tr("persistent"), "ink", "hollow"), Chip(tr("ephemeral"), "teal", "hollow"))
     held = [Chip(tr("of the holder"), "green", "solid")] * any(item.chip.look == "solid" for item in items.values())
     missing = [Chip(tr("not there"), "grey", "dashed")] * any(item.chip.tone == "grey" for item in items.values())
@@ -120,7 +121,8 @@ def _badge(name: Address, client: Any, server: ServerView, view: View) -> Chip:
     if any(sender == name and isinstance(word, Write) for sender, _, word in in_flight(view)):
         return Chip(tr("writes"))
     if client.recipe_ended and client.state is not KeeperState.EXPIRED_SESSION:
-        return Chip(tr("failed"), "red") if client.recipe_ended.startswith("raised") else Chip(tr("finished"), "grey")
+        end = tr("has left") if has_left_election(view, name) else tr("finished")
+        return Chip(tr("failed"), "red") if client.recipe_ended.startswith("raised") else Chip(end, "grey")
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
     moments = () if client.recipe else reversed(past(view, name, None))
@@ -149,6 +151,8 @@ def _last_answer(heard: list[Any]) -> Chip:
         return Chip(tr("not found"), "grey") if heard[-1].error == "NONODE" else Chip(tr("refused"), "red")
     for answer in reversed(heard):
         match getattr(answer, "value", None):
+            case (b"", _) if answer is not heard[-1] and type(getattr(heard[-1], "value", None)) in (tuple, str):
+                break  # it would seem to describe the list or the new node that came later
             case (bytes() as data, _):
                 return Chip(tr("has read {data}", data=quoted(data)) if data else tr("read no data"))
     return Chip()
