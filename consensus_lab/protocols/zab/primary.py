@@ -13,7 +13,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.kernel.display import Awaited, brief
-from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
+from consensus_lab.protocols.zab.learner_handler import LearnerHandler
 from consensus_lab.protocols.zab.messages import (
     ACK,
     COMMIT,
@@ -177,7 +177,8 @@ class Primary(Server):
         for learner, handler in sorted(self.handlers.items()):
             if handler.is_overdue(self.tick, self.settings.sync_limit):
                 self.drop(learner, f"{learner} does not log what it is sent", ctx)
-            elif self.settings.drops_silent and handler.stage is Stage.SYNCED and handler.deadline < self.tick:
+            elif self.settings.drops_silent and handler.deadline < self.tick:
+                # Before it is synchronised, a learner has initLimit + syncLimit here. Apache allows initLimit per read.
                 self.drop(learner, f"{learner} is silent", ctx)
             elif handler.forwarding:
                 self.queue(learner, [PING(self.last_proposed)], ctx)

@@ -183,3 +183,18 @@ def test_a_leader_without_a_quorum_within_init_limit_looks_again():
     peer = leading()
     receive(peer, InitLimit(), "n3")
     assert peer.state is State.LOOKING
+
+
+def test_a_leader_hangs_up_on_a_learner_that_falls_silent_before_it_is_synchronised():
+    peer = established(init_limit=3, sync_limit=1)
+    peer.settings = peer.settings._replace(drops_silent=True)
+    receive(peer, Connect(2), "n2")
+    receive(peer, FOLLOWERINFO(Zxid(0, 0), 2), "n2")
+    receive(peer, ACKEPOCH(Zxid(0, 0), 0), "n2")
+    closed = []
+    for _ in range(2 * 6):
+        receive(peer, PING(Zxid(1, 0)), "n1")
+        if Closed() in sent_in(receive(peer, Tick(), "n3"), "n2"):
+            closed.append(peer.tick)
+    assert closed == [5]
+    assert peer.state is State.LEADING
