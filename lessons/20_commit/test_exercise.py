@@ -11,7 +11,7 @@ import pytest
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.projects import stage
-from consensus_lab.grading.projects.runs import refute_run, survives
+from consensus_lab.grading.projects.runs import refute_run, survives, survives_script
 from consensus_lab.kernel import Force
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.atomic_commit import cast
@@ -38,6 +38,7 @@ EVERYTHING = replace(
     ),
 )
 OUTAGE = Schedule("outage", "a server is cut off for longer than any timeout", (Mix.of("outage"),))
+BLACKOUT = Schedule("", "", (Mix.of("blackout"),), minority_down=True)
 
 
 def plays(casts, schedule, seeds, **options):
@@ -105,6 +106,16 @@ class TestEverything:
         plays(casts(exercise.Server), EVERYTHING, 720)
         survives(casts(exercise.Server), replace(OUTAGE, steps=200), 160)  # these give the shorter report
         survives(casts(exercise.Server)[:2], OUTAGE, 40, events=60_000)
+        begins_late(exercise.Server)
+
+
+def begins_late(server):
+    """The first server stands still until the others have given up and restarted. They must remember that they have."""
+    __tracebackhide__ = True
+    for count in (2, 3):
+        played = cast(count, server=server)
+        restarts = "".join(f"crash {name}\nrecover {name}\n" for name in played.addresses[1:])
+        survives_script(played, f"pause s1\nrun for 25 s\n{restarts}resume s1\nsubmit s1 Begin\nrun for 2 s")
 
 
 def costs_at_most(server, most, count, sentence):
@@ -149,3 +160,4 @@ class TestCooperation:
         commits(exercise.Server)
         larger = [each for each in casts(exercise.Server) if len(each.addresses) > 2]
         plays(larger, replace(EVERYTHING, minority_down=True), 420)
+        plays(cast(5, server=exercise.Server), BLACKOUT, 300)

@@ -272,3 +272,35 @@ class OnlyS1Coordinates(Server):
     def begin(self, begin, ctx):
         if self.me == "s1":
             super().begin(begin, ctx)
+
+
+@bug("Everything")
+class StartsAfreshAfterItsAbort(Server):
+    """a participant does not write its abort, and waits for the request to vote again after a restart"""
+
+    def write(self, record, ctx):
+        if record != Abort():
+            ctx.force(record)
+        self.restore(record)
+
+    def resume(self, recovered, ctx):
+        if self.prepared or self.me == self.servers[0]:
+            super().resume(recovered, ctx)
+        else:
+            self.start(recovered, ctx)
+
+
+@bug("Cooperation")
+@dataclass
+class AsksOneAtATime(Server):
+    """asks the others in turn, so slowly that a round takes longer than the deadline"""
+
+    asked: int = 0
+
+    def lose_patience(self, timer, ctx):
+        if self.prepared:
+            ctx.send(sorted(self.others)[self.asked % len(self.others)], Question())
+            ctx.set_timer(Overdue(), 6.0)
+            self.asked += 1
+        else:
+            super().lose_patience(timer, ctx)

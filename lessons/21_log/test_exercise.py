@@ -110,6 +110,9 @@ class TestPartitions:
         withstands(exercise.Server, "cut-follower", 20, seconds=(2.5,))
         withstands(exercise.Server, "delay-voter", 30)
         outlasts(exercise.Server, "outage", 3, servers=(3, 3, 5))
+        outlasts(exercise.Server, "blackout", 1)
+        outlasts(exercise.Server, "backlog", 1)
+        outlasts(exercise.Server, "old-orders hold", 2)
 
 
 def halves_wait(server):

@@ -1,6 +1,8 @@
 """Known bugs of Raft, each as a change of the reference solution."""
 
-from solution_raft import Appended, LogRecord, Server, Snapshot, State, TermRecord
+from dataclasses import dataclass
+
+from solution_raft import PATIENCE, Appended, ElectionTimeout, LogRecord, Server, Snapshot, State, TermRecord
 
 from consensus_lab.grading.projects import bug
 
@@ -219,3 +221,40 @@ class KeepsItsVotes(Server):
         kept = self.votes if self.state is State.CANDIDATE else set()
         super().stand(timeout, ctx)
         self.votes |= kept
+
+
+@bug("Partitions")
+@dataclass
+class BacksOffWithoutACap(Server):
+    """doubles its timeout after each failed election, without a limit"""
+
+    factor: int = 1
+
+    def wait(self, why, ctx):
+        self.factor = 2 * self.factor if isinstance(why, ElectionTimeout) else 1
+        ctx.set_timer(ElectionTimeout(), *(self.factor * seconds for seconds in PATIENCE))
+
+
+@bug("Partitions")
+class CandidateObeysAnOldTerm(Server):
+    """a candidate follows any leader that it hears from, even one of an earlier term"""
+
+    def obeys(self, news, ctx):
+        if self.state is State.CANDIDATE and news.term < self.term:
+            self.step_down(ctx)
+            return True
+        return super().obeys(news, ctx)
+
+
+@bug("Partitions")
+class GoesBackOncePerHeartbeat(Server):
+    """after a refusal the leader goes back one entry, and waits for its next heartbeat"""
+
+    def go_back(self, refused):
+        return refused - 1
+
+    def count_copy(self, answer, ctx):
+        if self.leads and self.is_current(answer) and not answer.ok:
+            self.sent[ctx.sender] = min(self.sent[ctx.sender], answer.index)
+        else:
+            super().count_copy(answer, ctx)

@@ -91,7 +91,8 @@ class TestRetries:
         withstands(exercise, "slow-links | slow-disk pause", 12)
         withstands(exercise, "cut-writer | cut hold", 8)
         survives(stores(exercise), replace(SCHEDULES["calm"], seconds=(1.0, 1.5), minority_down=True), 10)
-        loses_a_reply(stores(exercise, calls=0), lambda leader, others: [])
+        for write in ("Add(x, 10)", "Add(x, -1)", "Put(x, 5)"):  # 0 and None are results, too
+            loses_a_reply(stores(exercise, calls=0), lambda leader, others: [], write=write)
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [f"crash {leader}"])
         delivers_old_requests(stores(exercise, calls=0))
         loses_a_reply(stores(exercise, clients=6, calls=0), much_later)
@@ -133,6 +134,7 @@ class TestOldLeaders:
         for write in ("Put(x, 1)", "Add(x, 0)"):  # they change nothing, as far as the old leader knows
             oversleeps(stores(exercise, calls=0), 1, after=write)
         oversleeps(stores(exercise, calls=0), 1, splits=True)
+        oversleeps(stores(exercise, calls=0), 1, rereads=False)  # the first read stays open, and is confirmed
         withstands(exercise, "hand-over | hold", 16, servers=(3, 3, 3, 5), clients=8, calls=0)
         withstands(exercise, "outage", 2, clients=6, calls=0, first=9)
         withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
@@ -182,11 +184,11 @@ def leader_first(played, seed):
     return sorted(played.servers, key=lambda server: not processes[server].leads)
 
 
-def loses_a_reply(played, meanwhile, seed=1):
+def loses_a_reply(played, meanwhile, seed=1, write="Add(x, 10)"):
     """The reply to a write is lost. Another client changes the value, and more may happen, before the retry arrives."""
     __tracebackhide__ = True
     servers = leader_first(played, seed)
-    script = [*links("cut", servers, ["c1"]), "submit c1 Call(Add(x, 10))", "run for 0.15 s"]
+    script = [*links("cut", servers, ["c1"]), f"submit c1 Call({write})", "run for 0.15 s"]
     script += [*links("cut", ["c1"], servers), *call("c2", "Add(x, 100)"), "run for 0.5 s"]
     script += [*links("reset", servers, ["c1"]), *meanwhile(servers[0], servers[1:]), "heal all"]
     performed(played, [*script, "run until c1.open = None", *call("c2", "Get(x)")], seed)
@@ -237,7 +239,7 @@ def leads_again(played, seed=1):
         performed(played, [*script, f"run {steps}", *loss, *reads, "run for 0.2 s"], seed)
 
 
-def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False):
+def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False, rereads=True):
     """The leader stands still in the middle of a read, while the others elect a new one and change the value.
 
     When it wakes, it gets `after` from another client and the next read of the same one. Only then come its timers,
@@ -253,7 +255,7 @@ def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False):
     script += [*links("reset", ["c2"], few), *links("heal", ["c2"], few)]  # the retries of the first read are lost
     if splits:  # the others lose their new leader, too, so only their promises tell of it
         script += [*links("cut", many[:1], many[1:]), *links("cut", many[1:], many[:1]), "run for 2 s"]
-    script += [f"submit c3 Call({after})", "submit c2 Call(Get(x))", *(f"resume {server}" for server in few)]
-    script += [f"deliver c3 -> {few[0]} Request"]
+    script += [f"submit c3 Call({after})", *["submit c2 Call(Get(x))"] * rereads]
+    script += [*(f"resume {server}" for server in few), f"deliver c3 -> {few[0]} Request"]
     script += ["run for 0.06 s", *links("heal", many, few), *links("heal", few, many)]
     performed(played, [*script, "run for 0.5 s", "submit c1 Call(Get(x))", "run for 0.2 s"], seed, before)

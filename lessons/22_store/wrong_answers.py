@@ -326,3 +326,21 @@ class ConfirmsWithoutALeader(Store):
     def confirm(self, question, ctx):
         if self.promise() <= question.promise or not (self.leads or self.log.leader):
             ctx.reply(Confirmed(question.promise, question.read))
+
+
+@bug("OldLeaders")
+class SharesAConfirmation(Store):
+    """answers all open reads of a key when one is confirmed, even those that arrived later"""
+
+    def finish(self, read, ctx):
+        for other in list(self.reads.values()):
+            if other.operation == read.operation:
+                super().finish(other, ctx)
+
+
+@bug("Retries")
+class TakesZeroForNoReply(Store):
+    """executes a retry again if its result in the table is 0"""
+
+    def is_new(self, request):
+        return super().is_new(request) or self.replies[request.client] == Reply(request.number, 0)

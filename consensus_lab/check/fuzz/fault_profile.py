@@ -81,6 +81,9 @@ PLOTS = {
     "rivals": "the voters of a new leader restart at once, and elect a second one",
     "minorities": "a candidate reaches one minority and then another, while the other servers elect a leader",
     "few-copies": "a leader's entries reach only changing minorities, also when it leads a second time",
+    "blackout": "no server reaches any other for a long time, while only some of them know a decision",
+    "backlog": "a follower is cut off while the others commit hundreds of entries",
+    "old-orders": "a former leader's messages arrive when its successor has been lost, too",
 }
 """Whole chains of faults, of which a seed plays at most one: see `plots`."""
 KINDS = MENU | AIMED | AMBUSHES | PLOTS

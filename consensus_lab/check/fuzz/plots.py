@@ -34,6 +34,8 @@ HOP, ELECTION, DAY = 0.025, 3.0, 86_400.0
 """Seconds: for a message and a write, for a change of the leader, and for the longest outage."""
 OUTAGE_EVENTS = 4_000
 """An outage ends after so many events, unless the schedule has its own `steps`."""
+BACKLOG = 250
+"""Entries: more than there are heartbeats of 0.1 s before the deadline of 20 s."""
 IDLE_DISK = (microseconds(ELECTION),) * QUANTILES
 
 
@@ -187,6 +189,37 @@ class Plotter(Ambusher):
             self.ask(pause % 3 == 0)
             yield Wait(pause / 10)
         yield Wait(DAY)
+
+    def _blackout(self) -> Plot:
+        """No server reaches any other, from a moment at which only some know a decision.
+
+        Servers that retry ever more rarely, or ask one peer at a time, are too slow after the repair. It comes just
+        after an event, because the wait is longest when an attempt has just failed.
+        """
+        run = self.run
+        yield from self._reign(run.servers, 1) if run.cast.clients else [self._next("announces", run.servers, 2)]
+        self._hold([(me, other) for me in run.servers for other in run.servers if me != other])
+        self._lose_memory(self._leaders(run.servers), 1)  # a leader that stays in office would spare them an election
+        last = run.events + (OUTAGE_EVENTS // 2 if run.cast.clients else run.below(100))
+        yield Wait(DAY, lambda: run.events >= last)
+
+    def _backlog(self) -> Plot:
+        """A follower misses so many entries that one step for each heartbeat is too slow to catch up."""
+        yield from self._reign(self.run.servers, 1)
+        self._apart(group := self._majority(self._leader(self.run.servers)))
+        for _ in range(BACKLOG):
+            self.ask(False)
+            yield Wait(HOP)
+
+    def _old_orders(self) -> Plot:
+        """A former leader's entries arrive when its successor is lost, too. Those who look for a leader must refuse."""
+        yield from self._reign(self.run.servers, 1)
+        yield from self._propose(2, old := self._leader(self.run.servers))
+        yield from self._reign(group := self._majority(*self._others(old)), 2)
+        second = self._leader(group)
+        self._hold([link for me in self._others(second) for link in ((me, second), (second, me))])
+        yield Wait(ELECTION / 3)
+        yield from self._reign(self._majority(old, *self._others(old, second)), 2)
 
     def _hand_over(self) -> Plot:
         """Bare majorities take turns, so all that was committed must pass through the one server that two share.
