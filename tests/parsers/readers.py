@@ -18,12 +18,11 @@ from consensus_lab.zookeeper.core.snapshot import SnapshotError, read_snapshot
 from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.quorum.batches import Missed
+from consensus_lab.zookeeper.quorum.batches import Missed, txn_of
 from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
-from consensus_lab.zookeeper.serve.ensemble.files import txn_of
 from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.security.jaas import read_users
 from consensus_lab.zookeeper.wire.framing import FrameError, Frames, framed

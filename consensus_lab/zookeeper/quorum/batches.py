@@ -33,6 +33,8 @@ from consensus_lab.protocols.zab.messages import (
     Zxid,
 )
 from consensus_lab.protocols.zab.peer import Peer
+from consensus_lab.zookeeper.core.txns import HEADER
+from consensus_lab.zookeeper.quorum.notifications import zxid_of
 from consensus_lab.zookeeper.quorum.own_rules import passed_over_by_batches
 
 
@@ -112,6 +114,12 @@ class Missed:
 
 BATCHES = frozenset({Proposals, Acks, Commits, Informs, Missed})
 """The messages that stand for several packets."""
+
+
+def txn_of(record: bytes) -> Txn:
+    """Return a logged transaction as ZAB's type."""
+    session, cxid, zxid, _, _ = HEADER.unpack_from(record)
+    return Txn(zxid_of(zxid), session, cxid, record)
 
 
 def numbers(first: Zxid, last: Zxid) -> Iterator[Zxid]:

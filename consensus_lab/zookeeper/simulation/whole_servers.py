@@ -22,13 +22,12 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.core.snapshot import HEADER, chunks
-from consensus_lab.zookeeper.core.txns import HEADER as TXN_HEADER
-from consensus_lab.zookeeper.quorum.batches import Prepared
+from consensus_lab.zookeeper.quorum.batches import Prepared, txn_of
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
 from consensus_lab.zookeeper.quorum.membership import read_membership
 from consensus_lab.zookeeper.quorum.messages import Requests
-from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
+from consensus_lab.zookeeper.quorum.notifications import long_of
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
@@ -204,11 +203,6 @@ class WholeServer(QuorumPeer):
             replay_all(database, [txn.body for txn in self.history.unapplied])
         nodes = sorted((path, node.data, node.persisted()) for path, node in database.tree.nodes.items())
         return tuple(nodes), tuple(sorted(database.sessions.items()))
-
-
-def txn_of(record: bytes) -> Txn:
-    session, cxid, zxid, _, _ = TXN_HEADER.unpack_from(record)
-    return Txn(zxid_of(zxid), session, cxid, record)
 
 
 class ReportingHistory(ServerHistory):

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.quorum.batches import txn_of
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
-from consensus_lab.zookeeper.simulation.whole_servers import txn_of
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import (
     CreateRequest,

@@ -7,9 +7,10 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.processors.audit import Audit
 from consensus_lab.zookeeper.core.settings import Settings
+from consensus_lab.zookeeper.quorum.batches import txn_of
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
-from consensus_lab.zookeeper.simulation.whole_servers import Says, txn_of
+from consensus_lab.zookeeper.simulation.whole_servers import Says
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import decode, encode
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode

@@ -13,11 +13,10 @@ from typing import TYPE_CHECKING, Any
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.zab.messages import REQUEST, Txn
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.quorum.batches import Prepared
+from consensus_lab.zookeeper.quorum.batches import Prepared, txn_of
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
 from consensus_lab.zookeeper.quorum.messages import Requests
-from consensus_lab.zookeeper.serve.ensemble.files import txn_of
 from consensus_lab.zookeeper.serve.service import now
 
 if TYPE_CHECKING:

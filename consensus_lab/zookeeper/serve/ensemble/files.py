@@ -39,7 +39,7 @@ from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
 from consensus_lab.zookeeper.core.snapshot_loading import load
 from consensus_lab.zookeeper.core.txn_log_format import Entry, LogError
-from consensus_lab.zookeeper.core.txns import HEADER
+from consensus_lab.zookeeper.quorum.batches import txn_of
 from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
 from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles, write_whole
@@ -267,12 +267,6 @@ def is_logged(folder: DataDir, zxid: int) -> bool:
             found = next(entries_of(log.path, zxid - 1), None)
             return found is not None and found.zxid == zxid
     return False
-
-
-def txn_of(record: bytes) -> Txn:
-    """Return a logged transaction as ZAB's type."""
-    session, cxid, zxid, _, _ = HEADER.unpack_from(record)
-    return Txn(zxid_of(zxid), session, cxid, record)
 
 
 def load_as_of(folder: DataDir, zxid: int, tree: DataTree) -> Database:

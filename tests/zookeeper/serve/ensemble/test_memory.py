@@ -20,11 +20,11 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.txns import encode_txn
-from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals
+from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals, txn_of
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import backlog, files, host, live_history, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, txn_of, unbroken_since
+from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, unbroken_since
 from consensus_lab.zookeeper.serve.ensemble.live_history import LiveHistory
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from consensus_lab.zookeeper.serve.storage import snapshot_file
