@@ -3,8 +3,6 @@
 Those with a JIRA number were bugs of Apache ZooKeeper, where the code was much longer.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.election import leaders, votes
 

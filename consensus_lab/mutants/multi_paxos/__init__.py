@@ -4,8 +4,6 @@ Most searches begin when s1 leads and its clients have sent requests. Those that
 middle of their stories.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.multi_paxos import leaders, readers, replicas
 

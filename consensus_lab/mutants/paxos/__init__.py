@@ -4,8 +4,6 @@ One ballot takes about seven steps, with the writes to disk. So a wrong answer t
 the end of the second.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.paxos import acceptors, learners, proposers
 

@@ -1,7 +1,5 @@
 """Wrong answers to ping."""
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.ping import answers
 

@@ -4,8 +4,6 @@ The searches assume the world that the protocol was made for: a timer fires only
 silence means a crash (Skeen, 1981). In any other world the reference itself fails.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.three_phase_commit import coordinators, participants, termination
 

@@ -4,8 +4,6 @@ Some break a promise that is not an invariant of the cast: a participant in doub
 old value, and no participant waits for ever after the faults are repaired. These claims are in `claims`.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.two_phase_commit import coordinators, participants
 

@@ -7,8 +7,6 @@ connections. ZOOKEEPER-1046 and 4846 are missing, because they are bugs of the d
 An election, the phases after it and a write take about fifty steps, so each search begins in the phase that goes wrong.
 """
 
-from __future__ import annotations
-
 from consensus_lab.mutants import equivalent_in, mutants_in, names_in
 from consensus_lab.mutants.zab import broadcast, discovery, leader_synchronization, learner_synchronization
 

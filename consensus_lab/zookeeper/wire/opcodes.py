@@ -3,8 +3,6 @@
 (Apache: ZooDefs.java, CreateMode.java, ClientCnxn.java, Watcher.java.)
 """
 
-from __future__ import annotations
-
 from enum import IntEnum, IntFlag
 
 
