@@ -113,7 +113,9 @@ def _of_step(step: Arrival, choice: Choice) -> Iterator[Fact]:
     if hasattr(step.message, "arrival"):
         yield fact("{happened}.", happened=opening(choice, message_text))
     elif isinstance(step.message, Disconnected):
-        yield step.fact("{who} {who:notices|notice} that the connection to {senders} is gone.")
+        yield step.fact(
+            "{who} {who:notices|notice} that the {senders:connection|connections} to {senders} {senders:is|are} gone."
+        )
     elif isinstance(choice, Fire):
         yield step.fact("The timer {timer} runs out at {who}.", timer=what)
     elif isinstance(choice, Submit):

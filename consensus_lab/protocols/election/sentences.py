@@ -126,7 +126,11 @@ def arrival(delivery: Delivery, event: Event) -> Iterator[Fact]:
         case m.ConnectTimeout():
             yield fact("{who} {who:has|have} no answer from the leader, and {who:tries|try} again.", **ends)
         case m.Closed() | Disconnected():
-            yield fact("{who} {who:notices|notice} that the connection to {senders} is gone.", **ends)
+            yield fact(
+                "{who} {who:notices|notice} that the {senders:connection|connections} "
+                "to {senders} {senders:is|are} gone.",
+                **ends,
+            )
 
 
 WORDING = Wording(of_results=results)

@@ -54,10 +54,12 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
 def _repeated(step: Arrival) -> Iterator[Fact]:
     if step.old.is_done(step.message):
         yield step.fact(
-            "{who} {who:recognizes|recognize} the request of {senders}, and {who:does|do} not apply it again.", RESULT
+            "{who} {who:recognizes|recognize} the {senders:request|requests} of {senders}, "
+            "and {who:does|do} not apply {senders:it|them} again.",
+            RESULT,
         )
     elif step.message in step.old.waiting:
-        yield step.fact("{who} {who:is|are} already working on the request of {senders}.", RESULT)
+        yield step.fact("{who} {who:is|are} already working on the {senders:request|requests} of {senders}.", RESULT)
 
 
 def result_of(request: m.Request, reply: m.Reply) -> str:

@@ -144,9 +144,9 @@ def _of_clients(message: Any, ends: dict[str, str]) -> Iterator[Fact]:
         case m.WriteRequest():
             yield fact("A client asks {who} to write.", **ends)
         case m.REQUEST(type=m.SYNC_TYPE):
-            yield fact("{senders} {senders:passes|pass} the sync on to {who}.", **ends)
+            yield fact("{senders} {senders:passes the sync|each pass a sync} on to {who}.", **ends)
         case m.REQUEST():
-            yield fact("{senders} {senders:passes|pass} the write on to {who}.", **ends)
+            yield fact("{senders} {senders:passes the write|each pass a write} on to {who}.", **ends)
         case m.ReadRequest():
             yield fact("A client asks {who} to read.", **ends)
         case m.SyncRequest():

@@ -95,7 +95,7 @@ def test_a_request_of_an_expired_session_is_ignored():
 
 def test_an_event_on_an_old_connection_wakes_nobody():
     deck = free("zookeeper:barrier", 2, "pause zk", 1, "resume zk", 3)
-    assert "The event for c2 and c3 cannot arrive now" in all_said(deck)
+    assert "The events for c2 and c3 cannot arrive now" in all_said(deck)
     assert "woken" not in badges(deck).values()
 
 

@@ -65,9 +65,9 @@ def _equal(group: list[Call]) -> list[list[Call]]:
 
 def _connected(who: Names, call: Call) -> str:
     if not call.answer.session:
-        return tr("{who} {who:connects|connect} again, but the session has expired", who=who)
+        return tr("{who} {who:connects|connect} again, but {who:the session has|their sessions have} expired", who=who)
     if call.request.session:
-        return tr("{who} {who:connects|connect} again with the old session", who=who)
+        return tr("{who} {who:connects|connect} again with {who:the old session|their old sessions}", who=who)
     return tr("ZooKeeper opens a session for {who}", who=who)
 
 

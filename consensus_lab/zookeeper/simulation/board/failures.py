@@ -21,7 +21,11 @@ def loses_a_call(moment: Moment) -> bool:
 def failures(moments: list[tuple[Address, Moment]]) -> Iterator[str]:
     """The clauses for what these clients have been through in one round."""
     if who := in_order(name for name, moment in moments if loses_a_call(moment)):
-        yield tr("{who} {who:gets|get} ConnectionLoss, and cannot tell whether the request was carried out", who=who)
+        yield tr(
+            "{who} {who:gets|get} ConnectionLoss, "
+            "and cannot tell whether {who:the request was|their requests were} carried out",
+            who=who,
+        )
     for name, moment in moments:
         state, is_command = moment.after.state, isinstance(moment.word, REQUESTS)
         if state in ENDED and isinstance(moment.word, CloseSession):

@@ -153,11 +153,14 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
     greeted = (call for call in answered if isinstance(call.request, m.Connect) and call.request.session)
     unheard = [call for call in greeted if call.answer.session and not hears_server(event.after, call.client)]
     if who := in_order(call.client for call in unheard):
-        yield tr("the server lets {who} keep the old session, but its answer cannot arrive now", who=who)
+        yield tr(
+            "the server lets {who} keep the old {who:session|sessions}, but its {who:answer|answers} cannot arrive now",
+            who=who,
+        )
     yield from deeds([call for call in answered if call.client not in absent and call not in unheard])
     running = {call.client for call in answered if call not in unheard and is_running(event.after, call.client)}
     if who := in_order(name for name in running if not hears_server(event.after, name)):
-        yield tr("the answer for {who} cannot arrive now", who=who)
+        yield tr("the {who:answer|answers} for {who} cannot arrive now", who=who)
     unanswered = [call for call in calls if call.place >= first and call.answer is None]
     if ahead := in_order(call.client for call in unanswered if call.is_turned_away):
         yield tr("the server turns away {who}, who {who:has|have} seen a later zxid than its own", who=ahead)
@@ -206,7 +209,7 @@ def _of_server(event: Event, moments: list[Moment]) -> Iterator[str]:
     if who := in_order(name for _, name in both if name in woken and events.count(name) == 1):
         yield tr("the data watch and the child watch of {who} fire as one", who=who)
     if deaf := in_order(notified - {*woken}):
-        yield tr("the event for {who} cannot arrive now", who=deaf)
+        yield tr("the {who:event|events} for {who} cannot arrive now", who=deaf)
     if any(isinstance(record, m.Saved) for moment in moments for record in moment.outcome.records):
         yield tr("the server takes a snapshot")
 
@@ -323,7 +326,11 @@ def _of_endings(event: Event) -> Iterator[str]:
         yield tr("the server ignores what {who} sent on a connection that it has closed", who=who)
     ended = [each for each in event.deliveries if isinstance(each.message, m.HungUp | Disconnected)]
     if who := in_order(each.sender for each in ended if each.to == SERVER and each.sender != STORE):
-        yield tr("the server notices that the connection to {who} has ended, which ends no session", who=who)
+        yield tr(
+            "the server notices that the {who:connection|connections} to {who} {who:has|have} ended, "
+            "which ends no session",
+            who=who,
+        )
     if any(each.sender == STORE for each in ended):
         yield tr("a connection to the store has ended")
     if who := in_order(each.to for each in ended if each.sender == SERVER and each.to != STORE):
