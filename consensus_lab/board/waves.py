@@ -31,7 +31,9 @@ Part = Literal["shown", "hidden", "routine"]
 TOGETHER = MICROSECOND // 20
 """Timers that run out within this time share a round."""
 IDLE_TIME, IDLE_BEATS = 12 * MICROSECOND, 12
-"""An idle round ends after this time, or when one timer has fired so often. ZooKeeper's timeouts are shorter."""
+"""An idle round ends after this time, or when one timer has fired so often."""
+CALM = 4
+"""So many idle rounds in a row outlast the longest timeout: the 30 s that a ZAB leader gives a learner to sync."""
 LONGEST = 400
 """After so many steps all rounds end. This bounds the work for one picture of a long run."""
 

@@ -14,6 +14,7 @@ from functools import lru_cache
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Slide
+from consensus_lab.board.waves import CALM
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep
@@ -180,12 +181,12 @@ class BoardModel:
         self.go(self.deck.last)
 
     def _until_calm(self) -> None:
-        """Two idle rounds show that it is calm. They are dropped again, so that the last event stays in sight."""
+        """Idle rounds show that it is calm. They are dropped again, so that the last event stays in sight."""
         first, branch = self.at, self.session.branch
         while self.at < first + AHEAD and self.play_on():
-            if [one.opener for one in self.deck.rounds[-2:]] == ["idle"] * 2:
-                if self.at - 2 > first:
-                    branch.seen = self.deck.cursor_of(self.at - 2)
+            if [one.opener for one in self.deck.rounds[-CALM:]] == ["idle"] * CALM:
+                if self.at - CALM > first:
+                    branch.seen = self.deck.cursor_of(self.at - CALM)
                     del branch.steps[branch.seen :]
                     self._begin(branch, branch.seen)
                     self._show(self.deck.last)

@@ -3,7 +3,7 @@
     python -m tests.board.what_if.every_fault zab/ --every 50       one branch in 50 of all stories with this prefix
     python -m tests.board.what_if.every_fault zab/normal --round 12 --fault 'pause n3' [--draw 14]       show a branch
 
-Two shortcuts make the whole of it affordable, and `--literal` takes neither. A branch stops after three idle rounds in
+Two shortcuts make the whole of it affordable, and `--literal` takes neither. A branch stops after four idle rounds in
 a row. It also stops in a world from which another branch has gone on as far: one with the same states, disks and
 messages, whose timers are due in the same second. An equal picture with an equal sentence is drawn once.
 """
@@ -19,6 +19,7 @@ from dataclasses import replace
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
+from consensus_lab.board.waves import CALM
 from consensus_lab.kernel import Links
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -29,7 +30,7 @@ from tests.board.true_sentences import untruths
 from tests.board.what_if import promises
 from tests.board.whole_picture import flaws
 
-ROUNDS, IDLE = 30, 3
+ROUNDS, IDLE = 30, CALM
 
 
 def faults_in(world):
