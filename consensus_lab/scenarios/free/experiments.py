@@ -7,7 +7,9 @@ file can repeat, and the past on the board stays true.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Cast
@@ -19,7 +21,7 @@ from consensus_lab.scenarios.free.typed import FORMS, cleaned, request_of
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim import Deliver, Impossible, Partition, RuleFailed, Submit, World, WorldStep
+from consensus_lab.sim import Deliver, Impossible, Partition, Resume, RuleFailed, Submit, World, WorldStep
 from consensus_lab.sim.reading import USAGE, BadChoice, read_choice
 
 COLOURS = ("red", "blue", "green", "pink", "gold", "grey", "teal", "lime", "plum", "white")
@@ -91,11 +93,14 @@ def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) ->
 
     Whoever types the first request wants to see that one, so the cast's own requests are turned off then. In Paxos any
     typed value does that, because Validity takes the requests of a cast for all values that were proposed.
+
+    A request for a paused node would wait in its socket, where nobody can observe it. So the node wakes up, and takes
+    the request before its other messages and timers. That is the order in which a stale answer is possible.
     """
     text, world = cleaned(text), steps[-1].world if steps else start
-    verb, first, *_ = *text.replace("->", " ").split(), "", ""
+    verb, first, *_ = *re.sub("->|,", " ", text).split(), "", ""
     if verb in USAGE and first in (*world.machines, "all"):
-        return Experiment(text, choices=(text,))
+        return Experiment(text, choices=_link_by_link(text, world))
     cast, parameters = world.cast, dict[str, str]()
     if node == newcomer(cast):
         if (added := _one_more(world, steps)).refusal:
@@ -106,11 +111,26 @@ def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) ->
         raise BadInput(tr("The requests of this protocol carry no value."))
     elif cast.requests and cast.protocol in FORMS and not cast.source and (_proposers(cast) or not _made(steps)):
         parameters = dict([NO_REQUESTS])
+    woken, note = list[str](), in_vain(world, node)
+    if world.machines[node].paused:
+        woken, world = [str(Resume(node))], world.step(Resume(node)).world
+        note = note or tr("{node} wakes up, and takes this request before all else that has waited.", node=node)
     try:
         line = str(request_of(text, node, world, steps))
     except Impossible as error:
         raise _refused(error) from None
-    return Experiment(f"{node}: {text}", "", tuple(parameters.items()), (line,), note=in_vain(world, node))
+    return Experiment(f"{node}: {text}", "", tuple(parameters.items()), (*woken, line), note=note)
+
+
+def _link_by_link(text: str, world: World) -> tuple[str, ...]:
+    """``cut n1,n2 -> n3`` is a step for each link that is not cut yet. Any other line is one step."""
+    if not (found := re.fullmatch(r"\s*(cut|heal) (.+)->(.+)", text)):
+        return (text,)
+    verb, ends = found[1], (side.replace(",", " ").split() for side in found.groups()[1:])
+    steps = {(a, b): f"{verb} {a} -> {b}" for a, b in product(*ends) if a != b}
+    links = product(world.machines, world.machines)
+    done = {link for link in links if world.network.is_cut(link) == (verb == "cut")}
+    return tuple(step for link, step in steps.items() if link not in done) or tuple(steps.values()) or (text,)
 
 
 def submitted(choice: Submit, world: World) -> Experiment:

@@ -61,7 +61,8 @@ def line(model: BoardModel) -> Line:
     """A value, a command, or a step as a scenario file writes it."""
     world, history = model.world, partial(model.history, model.at)
     nodes, new = receivers(world), newcomer(world.cast)
-    entries = [Offer(marked(node, not world.machines[node].running), None) for node in nodes]
+    names = {node: f"{node} {tr('(wakes up)')}" if world.machines[node].paused else node for node in nodes}
+    entries = [Offer(marked(name, not world.machines[node].up), None) for node, name in names.items()]
     if new:
         is_late = any(each.name == "add" and each.refusal for each in experiments(model.session.start, history()))
         entries.append(Offer(marked(f"{new} {tr('(new)')}", is_late), None))
