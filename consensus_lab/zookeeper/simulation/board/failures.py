@@ -21,11 +21,8 @@ def loses_a_call(moment: Moment) -> bool:
 def failures(moments: list[tuple[Address, Moment]]) -> Iterator[str]:
     """The clauses for what these clients have been through in one round."""
     if who := in_order(name for name, moment in moments if loses_a_call(moment)):
-        yield tr(
-            "{who} {who:gets|get} ConnectionLoss, "
-            "and cannot tell whether {who:the request was|their requests were} carried out",
-            who=who,
-        )
+        said = "{who} {who:gets|get} ConnectionLoss, and cannot tell whether {who:the|each} request was carried out"
+        yield tr(said, who=who)
     for name, moment in moments:
         state, is_command = moment.after.state, isinstance(moment.word, REQUESTS)
         if state in ENDED and isinstance(moment.word, CloseSession):
