@@ -77,7 +77,9 @@ markdown_extensions:
   - abbr
 validation: {nav: {omitted_files: warn, not_found: warn}, links: {not_found: warn, anchors: warn, unrecognized_links: warn}}
 nav: # "Next" follows this order. The build puts a lesson's page at each line LESSON, and all others at LESSONS.
-  - Start: index.md
+  - Start:
+      - Home: index.md
+      - Getting started: getting-started.md
   - Build consensus:
       - Foundations:
           - Why distribution is hard: distribution.md
@@ -155,4 +157,5 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - Measurements: measurements.md
       - Glossary: glossary.md
       - Reading list: reading.md
-  - Teaching: teaching.md
+  - Teaching:
+      - For teachers: teaching.md
