@@ -127,7 +127,7 @@ def invitation(lesson: Lesson) -> str:
     """The button that opens the editor, or the reason why there is none."""
     if lesson.name in NEEDS_SERVERS:
         why = tr(
-            "This project needs [the installed program](index.md#install). Its grader starts three real servers, "
+            "This project needs [the installed program](getting-started.md#install). Its grader starts three real servers, "
             "connects to them over TCP and kills them, and a browser can neither start a process nor open a socket."
         )
         return f'<div class="work-invitation" markdown>\n\n{why}\n\n</div>'
