@@ -74,7 +74,7 @@ markdown_extensions:
   - pymdownx.superfences
   - pymdownx.tabbed: {alternate_style: true}
   - def_list
-  - abbr
+  - consensus_lab.site.terms
 validation: {nav: {omitted_files: warn, not_found: warn}, links: {not_found: warn, anchors: warn, unrecognized_links: warn}}
 nav: # "Next" follows this order. The build puts a lesson's page at each line LESSON, and all others at LESSONS.
   - Start:

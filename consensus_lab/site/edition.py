@@ -24,8 +24,6 @@ from consensus_lab.site.pages import expand_pages, stories_in
 from consensus_lab.site.workbench.data import write_lessons
 
 CHINESE = "zh"
-TERMS = "consensus_lab.site.terms"
-"""Takes the place of Markdown's `abbr`, which finds no Chinese words."""
 ENGLISH_ONLY = "This page is not translated yet. Here is the English one."
 SEPARATOR = r"[\s\u200b\u3000\-、。，．？！；：（）“”/]+"
 """Between the words of the search: the theme's signs for Chinese, and brackets, quotes, colon and slash."""
@@ -112,7 +110,6 @@ def configured(config: dict[str, Any], code: str) -> dict[str, Any]:
     config["extra_javascript"] = ["words.js", *(f"../{file}" for file in config["extra_javascript"])]
     config["extra"]["scope"] = ".."  # so that all languages share the choice of light or dark
     config["extra"]["polyfills"] = [f"../{file}" for file in config["extra"]["polyfills"]]
-    config["markdown_extensions"] = [TERMS if each == "abbr" else each for each in config["markdown_extensions"]]
     for language in config["extra"]["alternate"]:
         language["link"] = "" if language["lang"] == code else f"../{language['link']}"
     for palette in config["theme"]["palette"]:

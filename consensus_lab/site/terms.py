@@ -1,4 +1,4 @@
-"""An extension of Markdown that marks the terms of the glossary in Chinese text, with their meanings.
+"""An extension of Markdown that marks the terms of the glossary with their meanings, once in each section.
 
 The extension `abbr` finds whole words only, and Chinese has no spaces between words. So here a Chinese term is found
 wherever its letters stand. The glossary has it before the colon: `*[ballot]: 提案编号：...` marks both words.
@@ -14,6 +14,7 @@ from markdown import Markdown
 from markdown.extensions.abbr import AbbrExtension, AbbrTreeprocessor
 
 COLON = "："
+HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
 
 
 class Terms(AbbrExtension):
@@ -37,6 +38,24 @@ class Marker(AbbrTreeprocessor):
             words = (rf"\b{re.escape(term)}\b" if term.isascii() else re.escape(term) for term in terms)
             self.RE = re.compile("|".join(words), re.ASCII)  # so a word ends where Chinese begins
             self.iter_element(root)
+            _thin_out(root, set())
+
+
+def _thin_out(parent: Element, seen: set[str], plain: bool = False) -> None:
+    """Keep only the first mark of each meaning after a heading. Headings and links are `plain`: they keep none.
+
+    A mark inside a folded block does not count for the text after it, because the reader may never have seen it.
+    """
+    for child in parent:
+        if child.tag in HEADINGS:
+            seen.clear()
+        if child.tag != "abbr":
+            inside = set(seen) if child.tag == "details" else seen
+            _thin_out(child, inside, plain or child.tag in (*HEADINGS, "a", "summary", "th"))
+        elif plain or (meaning := child.get("title", "").split(COLON, 1)[-1]) in seen:
+            child.tag = None  # type: ignore[assignment]  # Markdown then writes only its text
+        else:
+            seen.add(meaning)
 
 
 def makeExtension(**settings: Any) -> Terms:  # noqa: N802 - Markdown looks for this name
