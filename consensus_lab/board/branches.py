@@ -112,5 +112,5 @@ def why_nothing(world: World) -> str:
     if world.network.flight:
         return tr("Nothing can happen any more: no timer runs, and the messages wait at a cut link.")
     if down := Names(dict.fromkeys(called(node) for node, _ in world.requests if not world.machines[node].up)):
-        return tr("Nothing can happen any more: no timer runs, and a request would need a restart of {who}.", who=down)
+        return tr("Nothing can happen any more: the prepared requests wait for a restart of {who}.", who=down)
     return tr("Nothing can happen any more: no message is on its way, and no timer runs.")

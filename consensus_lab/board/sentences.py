@@ -229,9 +229,12 @@ def _of_disk(before: World, step: WorldStep, style: Style) -> Iterator[Fact]:
     if not waiting:
         yield fact("{who} {who:keeps|keep} only what is on disk.", DETAIL, who=who)
     left = {each.serial for each in step.world.network.flight}
-    gone = [each for each in before.network.flight if each.sender == who != each.to and each.serial not in left]
-    if any(not isinstance(each.message, Disconnected) for each in gone):
+    sent = (each for each in before.network.flight if not isinstance(each.message, Disconnected))
+    gone = [each for each in sent if each.sender != each.to and each.serial not in left]
+    if any(each.sender == who for each in gone):
         yield fact("What was still on its way from {senders} is lost with the connection.", DETAIL, senders=who)
+    elif gone:
+        yield fact("What was on its way to {to} is lost.", DETAIL, to=called(who))
 
 
 def _finds_nothing(choice: Choice, world: World) -> bool:

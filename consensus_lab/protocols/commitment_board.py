@@ -195,8 +195,9 @@ def _at_first(step: Arrival) -> str:
 def overtaken(step: Arrival, *kinds: type) -> Iterator[Fact]:
     """Only an undecided node sends these kinds, but the board may show its outcome by the time they arrive."""
     sender: Any = step.before.processes.get(step.sender)
-    if isinstance(step.message, kinds) and sender and sender.state.name in ("COMMIT", "ABORT", "DONE"):
-        yield step.fact("By now, {senders} {senders:has|have} decided.")
+    has_decided = sender and sender.state.name in ("COMMIT", "ABORT", "DONE")
+    if isinstance(step.message, kinds) and has_decided and step.sender in dict(step.before.decisions):  # and on disk
+        yield step.fact("The {kind} message left before {senders} decided.", kind=type(step.message).__name__)
 
 
 def _unaware(step: Arrival) -> Iterator[Fact]:

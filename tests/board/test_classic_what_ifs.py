@@ -2,9 +2,14 @@
 
 import pytest
 
+from consensus_lab.board.branches import why_nothing
 from consensus_lab.board.changes import with_changes
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.sim import Submit
+from consensus_lab.tui.board.menus import requests
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.board.what_if import faults as other_faults
+from consensus_lab.tui.opening import open_session
 from tests.board.test_after_faults import badges, free, labels, scenes
 from tests.board.what_if.test_branches import branch
 
@@ -83,10 +88,38 @@ def test_a_counted_yes_does_not_become_a_no_with_a_lost_disk():
         ("paxos", [10, "crash a1", "wipe a1", "crash a2", "wipe a2"], "no longer show that blue was chosen"),
         ("voting", [2, "duplicate p1 -> a2 Accept", 4], "not count a vote twice"),
         ("copies", [3, "pause right", 2, "resume right", 6], "ignores a late answer"),
-        ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "By now, the coordinator has decided"),
+        ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "left before the coordinator decided"),
         ("multi-paxos", [9, "partition s3 | s1 s2 c1 c2", 20], "s3 has waited too long for promises"),
         ("transactions", [12], "runs the waiting statement of t1"),
+        ("clocks", [1, "crash r2"], "on its way to r2 is lost"),
     ],
 )
 def test_what_is_late_repeated_or_forgotten_is_told_so(name, script, words):
     assert words in said(free(name, *script))
+
+
+def test_a_decision_that_is_not_on_disk_overtakes_no_message():
+    script = [2, "fire p1 PreCommitOverdue", "deliver p1 -> coordinator Yes"]
+    deck = free("three-phase-commit", *script)
+    assert not deck.world(deck.last).decisions
+    assert "deci" not in deck.sentence(deck.last)
+
+
+def test_only_the_prepared_requests_need_the_node_that_is_down():
+    deck = branch("copies/both-agree", 2, "crash right", rounds=3)
+    assert "prepared requests wait for a restart of the right node" in why_nothing(deck.world(deck.last))
+
+
+@pytest.mark.parametrize(("servers", "words"), [("1", "ask again"), ("3", "asks the next server")])
+def test_a_client_asks_the_next_server_only_if_there_is_one(servers, words):
+    assert words in said(free("multi-paxos", "crash s1", 12, servers=servers))
+
+
+@pytest.mark.parametrize(("fault", "words"), [("twice", "duplicates"), ("late", "holds up"), ("first", "sends red")])
+def test_a_message_that_waits_for_the_disk_can_meet_every_fault(fault, words):
+    model = BoardModel(open_session("copies/both-agree"))
+    requests(model).entries[0].choice()
+    (put,) = next(each for each in other_faults(model).entries if fault in each.text).choice().entries
+    assert "once the disk has written" in put.text
+    put.choice()
+    assert words in model.deck.sentence(model.at)

@@ -48,7 +48,11 @@ def _of_clients(step: Arrival) -> Iterator[Fact]:
         case m.Redirect(_, leader):
             yield step.fact("{senders} {senders:redirects|redirect} {who} to {leader}.", leader=leader)
         case m.Unanswered():
-            yield step.fact("{who} {who:has|have} no answer, and {who:asks|ask} the next server.")
+            yield step.fact(
+                "{who} {who:has|have} no answer, and {who:asks|ask} the next server."
+                if len(step.old.servers) > 1
+                else "{who} {who:has|have} no answer, and {who:asks|ask} again."
+            )
 
 
 def _repeated(step: Arrival) -> Iterator[Fact]:

@@ -41,8 +41,10 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
         case m.CommitOverdue():
             yield step.fact("{who} {who:has|have} waited too long for the decision.")
     yield from _of_termination(step)
-    undecided = m.CanCommit, m.Yes, m.PreCommit, m.PreAck, m.DecisionRequest, m.Election, m.StateRequest, m.StateReport
+    undecided = m.CanCommit, m.Yes, m.PreCommit, m.DecisionRequest, m.Election, m.StateRequest, m.StateReport
     yield from commitment_board.overtaken(step, *undecided)
+    if isinstance(dict(step.before.decisions).get(step.sender), m.Abort):  # after a commit, a PreAck may be repeated
+        yield from commitment_board.overtaken(step, m.PreAck)
     if step.old.state is m.State.RECOVERING and not step.effects and not isinstance(step.message, m.DecisionRequest):
         yield step.fact("After a crash, {who} {who:waits|wait} only for the decision.", DETAIL)
 

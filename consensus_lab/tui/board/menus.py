@@ -210,21 +210,21 @@ def _drop(envelope: Envelope, world: World) -> Drop | Reset:
     return Drop(envelope.sender, envelope.to, envelope.message)
 
 
-def _waiting_for_disks(model: BoardModel) -> Iterator[Offer]:
-    """Such a message may leave and arrive within the next round, so this is the only moment to offer its loss."""
+def waiting_for_disks(model: BoardModel, fate: Callable[[Envelope, World], Choice]) -> Iterator[Offer]:
+    """Such a message may leave and arrive within the next round, so this is the only moment to choose its fate."""
     for sync in (Sync(node) for node, machine in model.world.machines.items() if machine.running and machine.unwritten):
         after = model.world.step(sync).world
         for each in on_their_way(after):
-            if each.serial > model.world.serial and (drop := _drop(each, after)).refusal(after) is None:
+            if each.serial > model.world.serial and (step := fate(each, after)).refusal(after) is None:
                 text = tr("{message} (once the disk has written)", message=named(each))
-                yield Offer(text, partial(model.try_out, Experiment(str(drop), choices=(str(sync), str(drop)))))
+                yield Offer(text, partial(model.try_out, Experiment(str(step), choices=(str(sync), str(step)))))
 
 
 def losses(model: BoardModel) -> Menu:
     """The messages on their way or about to leave. If there are none, those of the round in sight can be lost."""
     world = model.world
     flying = possible(world, [Offer(named(each), _drop(each, world)) for each in on_their_way(world)])
-    flying += _waiting_for_disks(model)
+    flying += waiting_for_disks(model, _drop)
     if flying and world.network.links is Links.FIFO:
         return Menu(tr("Lose which message? Its connection breaks, as in TCP."), flying)
     if flying:
