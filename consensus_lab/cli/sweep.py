@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import tempfile
 from collections.abc import Callable, Collection
 from itertools import product
 from pathlib import Path
@@ -14,6 +15,7 @@ from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.class_list import read_class_list
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
 from consensus_lab.kernel.trace import read_parameters
@@ -25,10 +27,13 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
+from consensus_lab.sweep.class_page import class_page
+from consensus_lab.sweep.downloads import sorted_out
 from consensus_lab.sweep.kinds import BOUNDS, common_row
+from consensus_lab.sweep.marks import identify
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
-from consensus_lab.sweep.submissions import passed_over
+from consensus_lab.sweep.submissions import Submissions, passed_over
 from consensus_lab.sweep.submissions import submissions as handed_in
 from consensus_lab.sweep.tally import Tally
 
@@ -171,7 +176,7 @@ def mutants(
     carry_out(Work("mutants", {"protocol": protocol_name, "search": search} | bound), names, options)
 
 
-@command.command(epilog=example("consensus-lab sweep submissions class/ --csv grades.csv"))
+@command.command(epilog=example("consensus-lab sweep submissions class/ --csv grades.csv --html class.html"))
 @click.argument("paths", nargs=-1, required=True, type=click.Path(path_type=Path))
 @click.option(
     "--timeout", default=PATIENCE, show_default=True, type=Seconds(min=1), help="Processor time for each submission."
@@ -198,6 +203,8 @@ def mutants(
     metavar="FILE",
     help="Hidden tests, which count, too.",
 )
+@click.option("--class", "class_list", type=click.Path(path_type=Path), metavar="FILE", help="The class list, as CSV.")
+@click.option("--html", type=OutputFile(), metavar="FILE", help="Write a page on what the class got wrong.")
 @shared
 def submissions(
     paths: tuple[Path, ...],
@@ -206,21 +213,30 @@ def submissions(
     memory: float,
     resume: Path | None,
     tests: Path | None,
+    class_list: Path | None,
     **options: Any,
 ) -> None:
     """Grade the submissions of a class.
 
-    PATHS are packs (see "learn pack"), files named STUDENT.py, or folders with these or with a folder for each student.
-    Each submission is graded in its own process, with limits of processor time and memory. The CSV has the columns of
-    nbgrader's export.
+    PATHS are packs (see "learn pack"), files named STUDENT.py, folders with these or with a folder for each student, or
+    the zip of all submissions from Moodle or Canvas. Each submission is graded in its own process, with limits of
+    processor time and memory. The CSV has the columns of nbgrader's export, and one for each exercise.
 
     If you are root, submissions run as the user nobody. Otherwise they run as you, and can do what you can do.
     """
     common: dict[str, Any] = {"patience": timeout, "strict": strict, "memory": memory}
     common |= {"tests": read_text(tests, errors="replace"), "tests_file": str(tests.resolve())} if tests else {}
-    items, kept = handed_in(paths), KeptResults(resume, common) if resume else None
-    left = items if kept is None else kept.left(items)
-    carry_out(Work("submissions", common), left, options, batch=1, kept=kept, ignored=passed_over(paths))
+    students = read_class_list(class_list) if class_list else []
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-class-") as scratch:
+        folders = [sorted_out(path, Path(scratch, str(n)), bool(students)) for n, path in enumerate(paths)]
+
+        def shown(file: Path) -> str:
+            number, *rest = file.relative_to(scratch).parts if file.is_relative_to(scratch) else ("",)
+            return str(paths[int(number)].joinpath(*rest) if number else file)
+
+        items, kept = handed_in(folders, shown), KeptResults(resume, common) if resume else None
+        left, ignored = kept.left(items) if kept else items, [Path(shown(each)) for each in passed_over(folders)]
+        carry_out(Work("submissions", common), left, options | {"students": students, "all": items}, 1, kept, ignored)
 
 
 def numbers(name: str, text: str) -> list[int]:
@@ -253,7 +269,7 @@ def engine_of(options: dict[str, Any]) -> Engine:
 
 def carry_out(
     work: Work,
-    items: Collection[Any],
+    items: Collection[Any] | Submissions,
     options: dict[str, Any],
     batch: int | None = None,
     kept: KeptResults | None = None,
@@ -272,6 +288,7 @@ def carry_out(
             progress.show(f"{len(sweep.tally.failures):,} failed, {sweep.seconds:.0f} s", sweep.tally.done)
 
         sweep.run(items, batch=options["batch"] or batch, tell=tell)
+    sweep.missing = identify(sweep.tally.rows, options["students"]) if options.get("students") else None
     for line in report_lines(sweep, ignored):
         click.echo(in_clauses(line))
     if work.kind == "submissions" and items and not options["scheduler"] and warning():
@@ -279,6 +296,8 @@ def carry_out(
     for path, form in ((options["json_file"], as_json), (options["csv_file"], as_csv)):
         if path is not None:
             write(path, form(sweep))
+    if page := options.get("html"):
+        write(page, class_page(sweep, options["all"], page.with_name(f"{page.stem}-runs")))
     if sweep.complete and sweep.refuted:
         sys.exit(ExitCode.FAILED)
     sys.exit(ExitCode.SUCCESS if sweep.complete and not sweep.tally.failures else ExitCode.INCONCLUSIVE)

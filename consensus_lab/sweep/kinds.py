@@ -30,6 +30,7 @@ from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import files_of
+from consensus_lab.sweep.marks import example_in, exercises_of
 from consensus_lab.sweep.tally import Row, Tally
 from consensus_lab.sweep.work import Item
 
@@ -184,26 +185,32 @@ def killed_by_search(common: Row, mutant: Mutant) -> bool:
 
 
 def grade_submission(common: Row, submission: Item) -> Tally:
-    """Grade one student's file, in its own process and with a time limit, and as another user if that is possible."""
+    """Grade one student's file, in its own process and with a time limit, and as another user if that is possible.
+
+    A submission with a `test` is an example for the page of the class. Only that test runs, and its failure is kept.
+    """
+    selected = [submission["test"]] if "test" in submission else []
     temporary = partial(tempfile.TemporaryDirectory, prefix="consensus-lab-sweep-")
     with temporary() as folder, temporary() as closed:
         file, tests = Path(folder) / "exercise.py", None
-        if "tests" in common:
+        if "tests" in common and not selected:
             tests = Path(closed) / "hidden_tests.py"
             tests.write_text(common["tests"], encoding="utf-8", newline="")
         for name, text in {**submission.get("beside", {}), file.name: submission["text"]}.items():
             file.with_name(name).write_text(text, encoding="utf-8", newline="")
-        row = {"student": submission["student"], "file": submission["file"], "timestamp": submission["timestamp"]}
+        row = {name: submission[name] for name in ("student", "file", "timestamp")} | {"exercises": []}
         try:
-            book, memory = open_workbook(str(file)), common.get("memory", MEMORY)
-            credit = Credit(closed=(Path(common["tests_file"]),) if tests else ())
-            report = grade(book, patience=common["patience"], memory=memory, tests=tests, credit=credit)
+            book, memory, patience = open_workbook(str(file)), common.get("memory", MEMORY), common["patience"]
+            credit = Credit(closed=(Path(common["tests_file"]),) if "tests" in common else ())
+            report = grade(book, patience=patience, memory=memory, tests=tests, credit=credit, selected=selected)
         except (BadInput, GraderFailed) as error:
             what = str(error).replace(str(file), submission["file"])
             status = "unjudged" if isinstance(error, GraderFailed) else "error"
             return _graded(row | {"lesson": "", "score": 0.0, "max_score": 0.0, "status": status}, what)
         counted = report.strict() if common["strict"] else report
         figures = {"lesson": report.lesson, "score": counted.score, "max_score": counted.max_score}
+        figures |= {"exercises": list(exercises_of(counted, report.absent))}
+        figures |= example_in(report, book.traces) if selected else {}
         figures |= {"suspicious": suspicion(report)[0]} if report.suspicious else {}
         figures |= {"warnings": list(report.warnings)} if report.warnings else {}
         return _graded(row | figures | {"status": counted.status}, complaint(counted, str(file), submission["file"]))

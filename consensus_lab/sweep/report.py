@@ -1,4 +1,4 @@
-"""The result of a sweep as text, JSON and CSV. Grades have the columns of nbgrader's export."""
+"""The result of a sweep as text, JSON and CSV. Grades begin with the columns of nbgrader's export."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import csv
 import io
 import json
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from pathlib import Path
 
 from consensus_lab.kernel.harmless import one_line, shortened, spreadsheet_cell
@@ -40,6 +41,10 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     yield from dict.fromkeys(f"  {line}" for row in sweep.tally.rows for line in row.get("warnings", ()))
     for path in ignored:
         yield "  " + tr("not graded, no submission found in {path}", path=one_line(str(path)))
+    for row in sweep.missing or ():
+        yield "  " + tr("no result for {student}", student=one_line(row["student"]))
+    for name in sorted(row["student"] for row in sweep.tally.rows if sweep.missing is not None and "id" not in row):
+        yield "  " + tr("{student} matches no single student of the class list", student=one_line(name))
     if (
         sweep.work.kind == "seeds"
         and sweep.tally.done
@@ -93,27 +98,32 @@ def as_json(sweep: Sweep) -> str:
         "batches": sweep.batches,
         "elapsed": round(sweep.seconds, 3),
         "lost": sweep.lost,
-    }
+    } | ({} if sweep.missing is None else {"missing": sweep.missing})
     return json.dumps(whole | totals, indent=1, ensure_ascii=False) + "\n"
 
 
 def as_csv(sweep: Sweep) -> str:
     """A row for each failure; for submissions a row for each student, as nbgrader exports grades."""
     if sweep.work.kind == "submissions":
-        return _table(NBGRADER, [grade_row(row) for row in sorted(sweep.tally.rows, key=lambda row: row["student"])])
+        rows = [grade_row(row) for row in sorted(sweep.tally.rows, key=lambda row: row["student"])]
+        missing = [row | {"student_id": row["id"] or row["student"]} for row in sweep.missing or ()]
+        return _table(tuple(dict.fromkeys(chain(NBGRADER, *rows))), rows + missing)
     return _table(("item", "what"), in_order(sweep.tally.failures))
 
 
 def grade_row(row: Row) -> Row:
-    """A submission in nbgrader's columns. Unknown columns stay empty, and so does a score that is not final."""
+    """A submission in nbgrader's columns, and one for each exercise. What is unknown or not final stays empty."""
+    judged = (each for each in row["exercises"] if each["status"] != "unjudged")
     return {
         "assignment": row["lesson"],
         "timestamp": row["timestamp"],
-        "student_id": row["student"],
+        "student_id": row.get("id") or row["student"],
+        **{name: row.get(name, "") for name in ("last_name", "first_name", "email")},
         "raw_score": row["score"],
         "late_submission_penalty": 0.0,
         "score": "" if row["status"] == "unjudged" else row["score"],
         "max_score": row["max_score"],
+        **{f"{row['lesson'][:2]}.{each['number']} {each['exercise']}": each["score"] for each in judged},
     }
 
 

@@ -10,12 +10,13 @@ import hashlib
 import json
 import os
 from collections import Counter
-from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from consensus_lab.scenarios.remembered import json_object
 from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.sweep.submissions import Submissions
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.tally import Row, Tally
 
@@ -24,6 +25,7 @@ HEADER = json.dumps({"format": FORMAT, "version": VERSION}) + "\n"
 ROW = dict.fromkeys(("student", "file", "timestamp", "lesson", "status"), str) | dict.fromkeys(
     ("score", "max_score"), int | float
 )
+EXERCISE = {"number": int, "exercise": str, "title": str, "status": str, "score": int | float}
 FAILURE = {"item": str, "what": str}
 
 
@@ -52,12 +54,11 @@ class KeptResults:
         if not text.endswith("\n"):  # it was stopped in the middle of a line
             self._write("\n")
 
-    def left(self, submissions: Iterable[Row]) -> list[Row]:
+    def left(self, submissions: Submissions) -> Submissions:
         """The submissions that have not been graded yet as they are now."""
-        every = list(submissions)
-        self._keys = {each["student"]: self._key(each) for each in every}
+        self._keys = {each["student"]: self._key(each) for each in submissions}
         self.known = {name: kept for name, kept in self.known.items() if self._keys.get(name) == kept["key"]}
-        return [each for each in every if each["student"] not in self.known]
+        return replace(submissions, files={n: file for n, file in submissions.files.items() if n not in self.known})
 
     def _key(self, submission: Row) -> str:
         graded = json.dumps([submission["text"], sorted(self.common.items()), *submission.get("beside", {}).items()])
@@ -98,9 +99,10 @@ def _encoding(beginning: bytes) -> str:
 
 
 def _is_sound(kept: Row) -> bool:
-    """Whether a line is a whole result."""
+    """Whether a line is a whole result. Those of version 0.3 lack the exercises, so they are graded again."""
     has_outcome = "failure" in kept and (kept["failure"] is None or _fits(kept["failure"], FAILURE))
-    return has_outcome and isinstance(kept.get("key"), str) and _fits(kept.get("row"), ROW)
+    has_row = isinstance(kept.get("key"), str) and _fits(kept.get("row"), ROW | {"exercises": list})
+    return has_outcome and has_row and all(_fits(each, EXERCISE) for each in kept["row"]["exercises"])
 
 
 def _fits(row: object, kinds: dict[str, Any]) -> bool:

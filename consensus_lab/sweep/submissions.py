@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -17,19 +18,41 @@ from consensus_lab.sweep.tally import Row
 EXERCISE, PACKED = "exercise", ".zip"
 
 
-def submissions(paths: Iterable[Path]) -> list[Row]:
+@dataclass(frozen=True)
+class Submissions:
+    """The files of a class, by student. Each is read when its turn comes, so a large class needs no more memory."""
+
+    files: dict[str, Path]
+    shown: Callable[[Path], str] = str  # the name of a file in reports
+
+    def __len__(self) -> int:
+        return len(self.files)
+
+    def __iter__(self) -> Iterator[Row]:
+        return map(self.of, self.files)
+
+    def __getitem__(self, index: int) -> Row:
+        return self.of(list(self.files)[index])
+
+    def of(self, student: str) -> Row:
+        return _submission(student, self.files[student]) | {"file": self.shown(self.files[student])}
+
+
+def submissions(paths: Iterable[Path], shown: Callable[[Path], str] = str) -> Submissions:
     """One submission for each student, by name. A folder holds packs, files STUDENT.py, or folders STUDENT.
 
     Raises BadInput if there is none, if a student has two, or if a file cannot be read.
     """
-    found: dict[str, Row] = {}
+    found: dict[str, Path] = {}
     for student, file in (each for path in paths for each in _files(path)):
         if student in found:
-            raise BadInput(f"{student} has two submissions, {found[student]['file']} and {file}: name one of them")
-        found[student] = _submission(student, file)
+            first, second = shown(found[student]), shown(file)
+            raise BadInput(f"{student} has two submissions, {first} and {second}: name one of them")
+        _submission(student, file)  # an unreadable file is refused before any is graded
+        found[student] = file
     if not found:
         raise BadInput("there is no submission here: packs, files STUDENT.py, or folders with STUDENT/exercise.py")
-    return [found[student] for student in sorted(found)]
+    return Submissions(dict(sorted(found.items())), shown)
 
 
 def passed_over(paths: Iterable[Path]) -> list[Path]:
@@ -60,12 +83,14 @@ def _answers_in(folder: Path) -> list[Path]:
     """The answers in one student's folder: exercise.py, else any Python file, else the lesson's folder or a pack."""
     entries = _entries(folder)
     python = [file for file in entries if python_name(file)]
-    deeper = (file for entry in entries if entry.is_dir() for file in _entries(entry))
+    deeper = [file for entry in entries if entry.is_dir() for file in _entries(entry)]
+    deepest = (file for entry in entries if entry.is_dir() for file in _answers_in(entry))
     return (
         list(filter(_is_exercise, python))
-        or _without_used(python)
+        or _without_used(list(filter(recognised, python)) or python)
         or _without_used(list(filter(_is_exercise, deeper)))
         or list(filter(_is_pack, entries))
+        or _without_used(list(filter(recognised, deepest)))
     )
 
 
@@ -120,5 +145,5 @@ def _submission(student: str, file: Path) -> Row:
         "file": str(file),
         "text": read_text(file, errors="replace"),
         "timestamp": handed_in.strftime("%Y-%m-%d %H:%M:%S UTC"),
-        **(_beside(file) if student in (file.parent.name, file.parent.parent.name) else {}),
+        **(_beside(file) if student in file.parts[-4:-1] else {}),
     }

@@ -27,6 +27,7 @@ class Sweep:
     batches: int = 0
     seconds: float = 0.0  # wall time; the tally has the time of the workers
     interrupted: bool = False
+    missing: list[Row] | None = None  # with a class list: its students who have no submission
 
     def run(self, items: Iterable[Item], *, batch: int | None = None, tell: Tell | None = None) -> Sweep:
         """Do every item, `batch` at a time or as `Sizer` chooses. After Ctrl-C it has the results until then."""

@@ -9,6 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from consensus_lab.grading.class_list import read_class_list
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
 from consensus_lab.zookeeper.core.data_tree import DataTree
@@ -134,6 +135,12 @@ def read_passwords(data: bytes) -> None:
             read_users(path, "Server")
 
 
+def read_class(data: bytes) -> None:
+    with TemporaryDirectory() as folder, suppress(BadInput):
+        Path(folder, "class.csv").write_bytes(data)
+        assert all(student.name for student in read_class_list(Path(folder, "class.csv")))
+
+
 def serve(data: bytes) -> None:
     """A client that has a session says these bytes; the server answers, or closes, and serves the next client."""
     service = Service()
@@ -155,5 +162,6 @@ READERS = {
     "packets": Reader(PACKETS, read_packets),
     "zoo.cfg": Reader([SETTINGS], read_settings),
     "jaas.conf": Reader([PASSWORDS], read_passwords),
+    "class-list": Reader([b'Student,ID,Email\r\n"Lovelace, Ada",17,ada@example.org\r\n'], read_class),
     "server": Reader([framed(request) for request in REQUESTS], serve),
 }

@@ -257,7 +257,7 @@ def of_checker() -> Iterator[Sentence]:
     for label in ("claim:", "bound:", "searched:", "at risk:", "ended by:", "growing:"):
         yield Sentence(label, "the label of a line")
     yield from (Sentence(said, "a verdict") for said in VERDICTS_OF_SEARCHES)
-    yield from of_code("check")
+    yield from of_code("check", "sweep")
     yield from (Sentence(claim.sentence, "a claim of a service") for claim in (ANSWERED, linearizable))
     yield from (Sentence(said, "why a claim of a service fails") for said in (*OF_SERVICES, *OF_COMMIT))
     for label in (

@@ -78,7 +78,6 @@ SWEEPS = (
     "this process",
     "{count} processes",
     "... and {count} more",
-    "not graded, no submission found in {path}",
     "these figures do not include unfinished checks",
 )
 COUNTERS = (

@@ -64,7 +64,7 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     assert shown.exit_code == 1
     assert "3 submissions: 2 error, 1 fail;" in shown.output
     rows = list(csv.DictReader(grades.read_text().splitlines()))
-    assert tuple(rows[0]) == NBGRADER
+    assert tuple(rows[0])[: len(NBGRADER)] == NBGRADER
     assert [row["student_id"] for row in rows] == ["ada", "bob", "cem"]
     assert [row["score"] for row in rows] == ["0.0", "0.0", "0.0"]
     assert rows[0]["assignment"] == "01_two_phase_commit"

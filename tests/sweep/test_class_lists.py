@@ -1,0 +1,69 @@
+"""Class lists as Excel, Moodle and Canvas save them, and which submission is whose."""
+
+import pytest
+
+from consensus_lab.grading.class_list import Student, read_class_list
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sweep.marks import identify
+
+MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'
+CANVAS = 'Student,ID,SIS User ID\n    Points Possible,,\n"Müller, José",17,007\n"Student, Test",99,\n'
+JOSE = Student("José Müller", "007", "jm@example.org", "José", "Müller")
+
+
+@pytest.fixture
+def read(tmp_path):
+    def from_text(text, encoding="utf-8"):
+        (tmp_path / "class.csv").write_bytes(text.encode(encoding))
+        return read_class_list(tmp_path / "class.csv")
+
+    return from_text
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252", "mac_roman"])
+@pytest.mark.parametrize("separator", ",;\t")
+def test_encodings_separators_and_a_title_make_no_difference(read, encoding, separator):
+    text = f"Consensus 101\n\n{MOODLE},,,\n".replace(",", separator).replace("\n", "\r\n")
+    assert read(text, encoding) == [JOSE]
+
+
+def test_the_rows_that_canvas_adds_are_no_students(read):
+    assert read(CANVAS) == [Student("José Müller", "007", "", "José", "Müller", "17")]
+
+
+@pytest.mark.parametrize("text", ["学号,姓名\n1,李娜\n", "ID,Name\n1,李娜\n", "名,姓\n娜,李\n", "李娜\n"])
+def test_a_chinese_excel_saves_gbk(read, text):
+    assert [student.name for student in read(text, "gbk")] == ["李娜"]
+
+
+@pytest.mark.parametrize("text", ["Name;Vorname\nLi;Ada", "Name,Surname\nAda,Li", "Name,Surname\nAda Li,Li", "Ada Li"])
+def test_a_name_is_put_together(read, text):
+    assert [student.name for student in read(text)] == ["Ada Li"]
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        ("", "names no student"),
+        ("1,Ada\n2,Bob\n", "needs a heading"),
+        ('Name\n"Ada\nBob\n', "quotes in pairs"),
+        ("PK\3\4\0\0", "CSV UTF-8"),
+        ("Name\nМария\n", "CSV UTF-8"),
+    ],
+)
+def test_what_is_unclear_is_refused(read, text, says):
+    with pytest.raises(BadInput, match=says):
+        read(text, "cp1251")
+
+
+@pytest.mark.parametrize("name", ["José Müller (4)", "mullerjose (4)", "007", "jm", "JOSE_MULLER"])
+def test_a_submission_is_found_by_any_spelling(name):
+    rows = [{"student": name}]
+    assert [row["student"] for row in identify(rows, [JOSE, Student("Ada", "4")])] == ["Ada"]
+    assert rows[0]["id"] == "007"
+
+
+def test_namesakes_are_told_apart_only_by_their_accounts():
+    rows = [{"student": "Li Na (2)"}, {"student": "Li Na"}, {"student": "jm"}, {"student": "007"}]
+    identify(rows, [Student("Li Na", "a", account="1"), Student("Li Na", "b", account="2"), JOSE])
+    assert [row.get("id") for row in rows] == ["b", None, None, None]

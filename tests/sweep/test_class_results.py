@@ -1,0 +1,126 @@
+"""From the download of Moodle or Canvas to the points of each exercise, and the page for the next lecture."""
+
+import csv
+import io
+import json
+import re
+import tracemalloc
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.sweep.downloads import MOST_OF_A_STUDENT, sorted_out
+from consensus_lab.sweep.marks import broken_promise
+from consensus_lab.sweep.submissions import passed_over, submissions
+from tests.cli.test_commands import invoke
+from tests.sweep.test_submissions import BLANK, sweep
+
+
+@pytest.fixture(autouse=True)
+def elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def zipped(files):
+    whole = io.BytesIO()
+    with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return whole.getvalue()
+
+
+def download(files):
+    Path("all.zip").write_bytes(zipped(files))
+    return Path("all.zip")
+
+
+@pytest.mark.parametrize("is_unzipped", [False, True])
+def test_each_student_of_a_download_is_found(is_unzipped):
+    path = download(
+        {
+            "Ada Li_1_assignsubmission_file_/exercise.py": BLANK,
+            "Ada Li_1_assignsubmission_onlinetext_/onlinetext.html": "",
+            "Ada Li_2_assignsubmission_file_exercise (1).py": BLANK,
+            "Ada Li_2_assignsubmission_file_scratch.py": "x = 1",
+            "李娜_3_assignsubmission_file/work.zip": zipped({"a/b/exercise.py": BLANK, "__MACOSX/a/._b": "", "c": ""}),
+            "kaybob_LATE_4_9001_exercise-2.py": BLANK,
+            "oddcem_5_9002_essay.pdf": "",
+            "raydan_6_9003_cut.zip": "PK",
+            "woeeve_7_9004_huge.zip": zipped({"exercise.py": " " * (MOST_OF_A_STUDENT + 1)}),
+        }
+    )
+    if is_unzipped:
+        with zipfile.ZipFile(path) as archive:
+            archive.extractall(path := Path("all"))
+    folder = sorted_out(path, Path("sorted"), open_packs=False)
+    found = {row["student"]: row["text"] for row in submissions([folder])}
+    assert found == dict.fromkeys(["Ada Li (1)", "Ada Li (2)", "kaybob (4)", "李娜 (3)"], BLANK)
+    assert [each.name for each in passed_over([folder])] == ["oddcem (5)", "raydan (6)", "woeeve (7)"]
+
+
+def test_a_zip_writes_nothing_outside_its_folder(tmp_path):
+    names = ["../a.py", "x/../../b.py", "..\\c.py", f"{tmp_path}/d.py", "A_1_assignsubmission_file_../../e.py"]
+    sorted_out(download(dict.fromkeys(names, "")), Path("sorted"), open_packs=False)
+    assert {path.name for path in tmp_path.iterdir()} == {"all.zip", "sorted"}
+
+
+def test_failures_are_grouped_by_their_promise_and_not_by_their_case():
+    headlines = [
+        "A.accept fails when p2 sends Prepare(1.p2): a1 wrote. It has promised 1.p2, so it must refuse.",
+        "A.accept fails when p1 sends Accept(2.p1, red): a2 sent. It has promised 3.p1, so it must refuse.",
+        "A.accept fails when p1 sends Accept(2.p1, red): a2 sent. The vote must be on disk.",
+        "A.accept fails at step 9: Memory (an acceptor never forgets): refuted, a1 has gone back",
+        "A.accept fails at step 4: Memory (an acceptor never forgets): refuted, a2 has lost its vote",
+    ]
+    promises = list(map(broken_promise, headlines))
+    assert list(map(promises.index, promises)) == [0, 0, 2, 3, 3]
+
+
+@pytest.mark.long
+def test_the_texts_of_a_class_are_not_held_in_memory():
+    def peak(count):
+        download({f"s{number}.py": "#" * 100_000 for number in range(count)})
+        tracemalloc.start()
+        try:
+            assert f"{count} submissions" in sweep("submissions", "all.zip", "--workers", 1, "--resume", count).output
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
+
+    peak(2)  # for the imports
+    assert peak(30) - peak(3) < 3 * 100_000
+
+
+@pytest.mark.long
+def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
+    right = find_lesson("paxos").read("solution.py")
+    wrong = right.partition("class ListeningProposer")[0].replace("accept.ballot >= self.promised", "'<script>'")
+    files = {
+        "lovelaceada_1_100_exercise.py": f"{wrong}\nAUTHOR = 'Ada'\n",
+        "lynchnancy_2_200_exercise.py": f"# Nancy Lynch\n{wrong}",
+        "nobody_3_300_exercise.py": f"{wrong})",
+    }
+    Path("list.csv").write_text('Student,ID,SIS User ID\n"Lovelace, Ada",1,A1\n"Lynch, Nancy",2,N2\n=cmd,4,\n')
+    outputs = ("--csv", "g.csv", "--json", "g.json", "--html", "class.html")
+    shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, *outputs).output
+    assert "no result for =cmd" in shown
+    assert "nobody (3) matches no single student" in shown
+    ada, _, _, missing = csv.DictReader(Path("g.csv").read_text().splitlines())
+    assert (ada["student_id"], ada["last_name"], missing["last_name"], missing["score"]) == (
+        "A1", "Lovelace", "'=cmd", ""
+    )  # fmt: skip
+    assert sum(float(ada[name]) for name in ada if name.startswith("03.")) == float(ada["score"]) > 0
+    exercises = json.loads(Path("g.json").read_text())["rows"][0]["exercises"]
+    assert [each["status"] for each in exercises[1:4]] == ["pass", "fail", "unwritten"]
+    page = Path("class.html").read_text()
+    assert "66 % (2)" in page
+    assert re.findall(r"<b>(\d) ×", page) == ["2"]
+    assert "&lt;script&gt;" in page
+    assert "<script" not in page
+    published = page + "".join(file.read_text() for file in Path("class-runs").rglob("*.*"))
+    assert not re.search(r"(?i)\bada\b|lovelace|nancy|lynch", published)
+    played = invoke("replay", re.search(r"consensus-lab play (\S+)", page)[1])
+    assert "send Accepted" in played.output
+    assert "must refuse" in Path("class-runs/1/run.trace").read_text()
