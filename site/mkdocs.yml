@@ -5,21 +5,20 @@ docs_dir: pages
 use_directory_urls: false # so that the pages also open as files
 theme:
   name: material
-  custom_dir: theme # what is said where there is no page
+  custom_dir: theme # the logo, and what is said where there is no page
   font: false
-  icon: {logo: material/transit-connection-variant}
   favicon: assets/favicon.svg
-  features: [navigation.tabs, navigation.sections, navigation.top, navigation.footer, navigation.indexes, search.suggest, toc.follow, content.code.copy, content.tabs.link]
+  features: [navigation.tabs, navigation.tabs.sticky, navigation.sections, navigation.footer, search.suggest, toc.follow, content.code.copy, content.tabs.link]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
-      primary: blue grey
-      accent: indigo
+      primary: custom
+      accent: custom
       toggle: {icon: material/weather-night, name: Switch to the dark palette}
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
-      primary: blue grey
-      accent: light blue
+      primary: custom
+      accent: custom
       toggle: {icon: material/weather-sunny, name: Switch to the light palette}
 plugins: [search, offline] # the index as a script too, for pages opened as files
 extra:
@@ -28,7 +27,7 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
+extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
@@ -84,6 +83,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - Foundations:
           - Why distribution is hard: distribution.md
           - LESSON ping
+#T          - Time, order and replicas: time-and-order.md
           - Transactions and isolation: transactions.md
       - Atomic commit:
           - Two-phase commit: two-phase-commit.md
@@ -137,6 +137,8 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - Inside the server: zookeeper-inside.md
           - LESSON server
           - Disk and start-up: disk.md
+      - After both paths:
+          - LESSON own-zookeeper
   - Playground: playground.md
   - Further:
       - One fault, every protocol: contrast.md

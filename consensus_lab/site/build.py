@@ -11,13 +11,13 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.kernel.extras import install_command
-from consensus_lab.site.edition import CHINESE, add_edition
+from consensus_lab.site.edition import CHINESE, add_edition, tag_pages
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, STYLE, style_sheet
 from consensus_lab.site.generators import blank_other_pages, mkdocs, zensical
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.home import add_to_map
-from consensus_lab.site.laboratory import add_laboratory
+from consensus_lab.site.laboratory import add_laboratory, npm_package
 from consensus_lab.site.pages import expand_pages
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.publishing.repository import fill_in_address
@@ -28,6 +28,7 @@ from consensus_lab.site.workbench.editor import add_editor
 
 MARK = ".consensus-lab-site"
 """A file in every folder that a build has filled: only such a folder is ever emptied again."""
+FONTS = {"source-serif-4": "5.3.2", "source-sans-3": "5.3.1"}
 
 
 def build(
@@ -50,6 +51,7 @@ def build(
         shutil.copytree(sources, copy)
         fill_in_address(copy, addresses.repository)
         _write_english(copy / "pages", only, own)
+        fonts = add_fonts(copy / "pages" / "fonts")
         config = copy / "mkdocs.yml"
         settings = addresses.configure(config.read_text(encoding="utf-8"))
         config.write_text(with_menu(settings, own), encoding="utf-8")
@@ -66,7 +68,7 @@ def build(
         if successor:
             for made in builds:
                 zensical(made, successor if made == config else successor / CHINESE)
-        lacking = [add_laboratory(new, (*lessons(), *own)), add_editor(new)]
+        lacking = [add_laboratory(new, (*lessons(), *own)), add_editor(new), fonts]
         list_files(new)
         _replace(target, new)
     return [sentence for sentence in lacking if sentence]
@@ -78,9 +80,23 @@ def _write_english(pages: Path, only: Collection[str], own: Sequence[Lesson]) ->
     add_to_map(pages / "index.md", own)
     blank_other_pages(pages, only)
     expand_pages(pages)
+    tag_pages(pages.parent / "search.en.yml", pages)
     write_lessons(pages, own, only)
     (pages / FOLDER).mkdir(exist_ok=True)
     (pages / STYLE).write_text(style_sheet(), encoding="utf-8")
+
+
+def add_fonts(folder: Path) -> str | None:
+    """Copy the fonts that `player/look.css` names. Returns why there are none, as a sentence, or None."""
+    folder.mkdir()
+    for name, version in FONTS.items():
+        package = npm_package(f"@fontsource-variable/{name}", version)
+        if isinstance(package, str):
+            return f"the pages use the reader's own fonts: {package}"
+        for file in package.glob("files/*-latin-wght-*.woff2"):
+            shutil.copy(file, folder)
+        shutil.copy(package / "LICENSE", folder / f"{name}-licence.txt")
+    return None
 
 
 def _replace(target: Path, new: Path) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import json
+import re
 from dataclasses import dataclass
 from functools import cache
 
+from consensus_lab.language.sentences import tr
 from consensus_lab.site.sources import SOURCES
 
 PATHS = ("Build consensus", "Use ZooKeeper")
@@ -32,4 +35,34 @@ def chapters() -> tuple[Chapter, ...]:
     return tuple(
         Chapter(number, file.removesuffix(".md"), title, path, part)
         for number, (title, file, path, part) in enumerate(pages, 1)
+    )
+
+
+def with_numbers(config: str) -> str:
+    """The configuration of mkdocs with each chapter's number before its title in the menu."""
+    titles = {each.page: json.dumps(f"{each.number}. {tr(each.title)}") for each in chapters()}
+    return re.sub(rf"- .+: ({'|'.join(titles)})\.md", lambda line: f"- {titles[line[1]]}: {line[1]}.md", config)
+
+
+@cache
+def map_entries() -> dict[str, dict[str, str]]:
+    """Each chapter's emblem, and its question in each language."""
+    import yaml
+
+    return dict(yaml.safe_load((SOURCES / "map.yml").read_text(encoding="utf-8")))
+
+
+def emblem(page: str) -> str:
+    """The small picture that stands for a chapter."""
+    shapes = map_entries().get(page, {}).get("emblem", "")
+    return f'<svg class="emblem" viewBox="0 0 88 56" aria-hidden="true">{shapes}</svg>'
+
+
+def above_title(page: str) -> str:
+    """A chapter's number, part and emblem; nothing for another page."""
+    return "".join(
+        f'\n<p class="chapter-number" data-search-exclude><b>{tr("Chapter {number}", number=each.number)}</b> '
+        f"<span>{tr(each.part)}</span>{emblem(page)}</p>\n\n"
+        for each in chapters()
+        if each.page == page
     )

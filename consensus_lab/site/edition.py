@@ -59,24 +59,31 @@ def add_edition(
         settings = configured(yaml.safe_load(with_menu(config, own)), code)
     index = copy / f"search.{code}.yml"
     if index.is_file():
-        search = {"search": _search_for(yaml.safe_load(index.read_text(encoding="utf-8")), pages)}
+        search = {"search": _search_for(tag_pages(index, pages), pages)}
         settings["plugins"] = [search if each == "search" else each for each in settings["plugins"]]
     configuration = copy / f"mkdocs.{code}.yml"
     configuration.write_text(yaml.safe_dump(settings, allow_unicode=True, sort_keys=False), encoding="utf-8")
     return configuration
 
 
-def _search_for(chapters: dict[str, list[str]], pages: Path) -> dict[str, Any]:
-    """Make each term lead to its chapter first. Returns the settings of the search.
+def tag_pages(index: Path, pages: Path) -> list[str]:
+    """Make each term of an index a tag of its chapter, so that a search finds that first. Returns the terms."""
+    import yaml
 
-    The terms become tags of their page, and a tag outweighs any heading or text. They also go into the dictionary of
-    jieba, which would cut 分布式锁 into 分布式 and 锁, so that the other pages with the term are found too. The theme's
-    stemmer is left out: it would file Proposer as "propos", where a search for the whole word does not look.
-    """
+    chapters = yaml.safe_load(index.read_text(encoding="utf-8"))
     for name, terms in chapters.items():
         page = pages / f"{name}.md"
         page.write_text(with_entry(page.read_text(encoding="utf-8"), "tags", terms), encoding="utf-8")
-    words = {word for terms in chapters.values() for term in terms for word in term.split() if not word.isascii()}
+    return [term for terms in chapters.values() for term in terms]
+
+
+def _search_for(terms: list[str], pages: Path) -> dict[str, Any]:
+    """The settings of the Chinese search.
+
+    The terms go into the dictionary of jieba, which would cut 分布式锁 into 分布式 and 锁. The theme's stemmer is left
+    out: it would file Proposer as "propos", where a search for the whole word does not look.
+    """
+    words = {word for term in terms for word in term.split() if not word.isascii()}
     dictionary = pages.with_suffix(".words.txt")
     dictionary.write_text("\n".join(sorted(words)), encoding="utf-8")
     return {"jieba_dict_user": str(dictionary), "separator": SEPARATOR, "pipeline": ["stopWordFilter"]}

@@ -11,6 +11,7 @@ from typing import Any
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lessons
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.site.chapters import with_numbers
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
@@ -66,13 +67,9 @@ def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
 
     def entries(found: re.Match[str]) -> str:
         here = [find_lesson(found["name"])] if found["name"] else others
-        return "".join(f"{found['indent']}- {json.dumps(_in_menu(one))}: lesson-{one.short}.md\n" for one in here)
+        return "".join(f"{found['indent']}- {json.dumps('✎ ' + one.title)}: lesson-{one.short}.md\n" for one in here)
 
-    return PLACE.sub(entries, config)
-
-
-def _in_menu(lesson: Lesson) -> str:
-    return tr("✎ {number}. {title}", number=number_of(lesson), title=lesson.title)
+    return PLACE.sub(entries, with_numbers(config))
 
 
 def number_of(lesson: Lesson) -> int:
@@ -146,7 +143,6 @@ def frame(lesson: Lesson, metadata: Mapping[str, Any]) -> dict[str, Any]:
         "minutes": metadata.get("minutes") or MINUTES * sum(len(exercise.rules) or 4 for exercise in lesson.exercises),
         "before": metadata.get("before", []),
         "summary": metadata.get("summary", []),
-        **{key: metadata[key] for key in ("onward", "hide") if key in metadata},
     }
 
 

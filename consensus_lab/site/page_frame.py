@@ -7,7 +7,6 @@ A page tells it in its front matter:
     goals: [say why a participant that has voted yes must wait]
     summary: [A participant in doubt cannot decide alone.]
     lesson: two-phase-commit        # or a list of lessons
-    onward: {paxos: Go on with Paxos}   # buttons in place of "Next", where a path leaves the order of the menu
 
 The pages of lessons get theirs from `handouts`.
 """
@@ -21,6 +20,7 @@ from typing import Any
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
+from consensus_lab.site.chapters import above_title
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.front_matter import FRONT, body_of, metadata_of
 
@@ -48,7 +48,7 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
         raise BuildFailed(f"{page}: {'; '.join(missing) or 'there is no title'}")
     head, body = rest[: title.end()], rest[title.end() :].rstrip("\n")
     before, _, after = body.rpartition(OPENING)
-    return f"{front[0]}{head}{before}{opening(metadata, titles)}{after}\n\n{closing(metadata, name)}"
+    return f"{front[0]}{above_title(name)}{head}{before}{opening(metadata, titles)}{after}\n\n{closing(metadata, name)}"
 
 
 def opening(metadata: Mapping[str, Any], titles: Mapping[str, str]) -> str:
@@ -77,13 +77,7 @@ def closing(metadata: Mapping[str, Any], name: str) -> str:
     short = f"## {tr('In short')} {{#in-short}}\n\n{points}\n" if points else ""
     box = f'<input type="checkbox" data-page="{escape(name)}">'
     tick = f'<label class="course-done">{box} {tr("I have worked through this page")}</label>'
-    return f"{short}{''.join(map(exercises, lessons_of(metadata)))}{tick}\n{onward(metadata)}"
-
-
-def onward(metadata: Mapping[str, Any]) -> str:
-    """A button for each way on."""
-    buttons = [f"[{words}]({page}.md){{ .md-button }}" for page, words in metadata.get("onward", {}).items()]
-    return f"\n{' '.join(buttons)}\n{{ .course-onward }}\n" if buttons else ""
+    return f"{short}{''.join(map(exercises, lessons_of(metadata)))}{tick}\n"
 
 
 def lessons_of(metadata: Mapping[str, Any]) -> list[str]:

@@ -16,7 +16,7 @@ from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import FOLDER, figure, figure_files, legend_script, playground, scenario_list
 from consensus_lab.site.front_matter import body_of, with_entry
 from consensus_lab.site.handouts import handout_titles
-from consensus_lab.site.home import cluster_figure, cluster_files
+from consensus_lab.site.home import cluster_figure, cluster_files, path_map
 from consensus_lab.site.linearizability import history_figure
 from consensus_lab.site.page_frame import framed
 from consensus_lab.site.promises import invariant_list, judged_history
@@ -49,6 +49,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "shell": shell_figure,  # tree
     "playground": playground,  # the free BOARD with which it opens
     "cluster": cluster_figure,
+    "map": path_map,  # a PATH of the course, as the menu names it
     "commands": command_list,
     "kernel": kernel_reference,
     "api": api_reference,  # a GROUP of the calls of ZooKeeper's client

@@ -1,5 +1,5 @@
 // The reader's own progress: pages that are ticked stay ticked in this browser, and have a mark in the navigation.
-// The course's map shows the points of the lessons that were done here.
+// The course's map shows where to go on, and the points of the lessons that were done here.
 (function (lab) {
   "use strict";
 
@@ -11,10 +11,36 @@
 
   function mark() {
     const pages = done();
-    for (const link of document.querySelectorAll(".md-nav__link[href], .md-tabs__link[href], .md-typeset .course-path a")) {
+    for (const link of document.querySelectorAll(".md-nav__link[href], .md-typeset .course-path a")) {
       const name = link.getAttribute("href").split("/").pop().replace(/\.html.*$/, "");
       link.classList.toggle("course-ticked", pages.has(name));
     }
+    document.querySelectorAll(".map-log").forEach(showProgress);
+  }
+
+  function showProgress(log) {
+    const chapters = [...log.querySelectorAll("li > a")], ahead = chapters.filter((link) => !link.matches(".course-ticked"));
+    const [next] = ahead, count = chapters.length - ahead.length;
+    for (const link of chapters) link.classList.toggle("course-next", link === next);
+    const line = lab.element("p", "map-progress", lab.tr("{count} of {total} chapters done", { count, total: chapters.length }));
+    if (next) {
+      const number = next.querySelector(".entry").textContent;
+      const words = count ? lab.tr("Go on with chapter {number}", { number }) : lab.tr("Begin with chapter {number}", { number });
+      line.append(" ", Object.assign(lab.element("a", "", words), { href: next.href }));
+    }
+    log.parentNode.querySelector(".map-progress")?.remove();
+    log.before(line);
+  }
+
+  // The titles of the menu are plain text. A chapter's number and a lesson's pencil become entries of a log.
+  function drawMenu() {
+    for (const title of document.querySelectorAll(".md-nav--primary .md-nav__link > .md-ellipsis:not(.md-nav--secondary *)")) {
+      const [, number, words] = title.textContent.trim().match(/^(?:(\d+)\.|✎) (.+)/) ?? [];
+      if (!words) continue;
+      title.textContent = words;
+      title.before(lab.element("b", number ? "entry" : "entry lesson", number ?? "✎"));
+    }
+    document.body.classList.toggle("path-use", !!document.querySelector('.md-tabs__item--active [href$="using-zookeeper.html"]'));
   }
 
   function showPoints() {
@@ -24,6 +50,11 @@
       const page = CSS.escape(`lesson-${name.slice(3).replaceAll("_", "-")}.html`);
       for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], [data-lesson="${CSS.escape(name)}"] + span`))
         place.after(lab.element("span", "course-points", lab.storage.pointsIn(record)));
+      const ring = document.querySelector(`.map-lessons a[href$="${page}"]`);
+      if (!ring || !record.points) continue;
+      const earned = Object.values(record.marks).reduce((sum, each) => sum + (each.extra ? 0 : each.earned), 0);
+      ring.style.setProperty("--share", `${earned / record.points}turn`);
+      ring.title = `${ring.getAttribute("aria-label")}\n${lab.storage.pointsIn(record)}`;
     }
   }
 
@@ -32,6 +63,7 @@
     mark();
   }
 
+  for (const type of ["pageshow", "storage"]) addEventListener(type, mark);
   lab.course = { done, tick };
   for (const type of ["pageshow", "storage", "hashchange"]) addEventListener(type, showPoints);
 
@@ -45,6 +77,7 @@
 
   document.addEventListener("DOMContentLoaded", () => {
     for (const box of document.querySelectorAll("input[data-page]")) box.checked = done().has(box.dataset.page);
+    drawMenu();
     mark();
   });
 })(window.ConsensusLab);
