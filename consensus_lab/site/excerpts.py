@@ -5,20 +5,61 @@ from __future__ import annotations
 import importlib
 import inspect
 import re
-from functools import reduce
+from functools import cache, reduce
 from textwrap import dedent, fill
 from typing import Any
 
+from consensus_lab.grading.lessons import lessons
+from consensus_lab.language.comments import with_translated_comments
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.errors import BuildFailed
 
 DOCSTRING = re.compile(r'^(?P<indent> +)""".*?"""$', re.MULTILINE | re.DOTALL)
 COLUMNS = 84
 """So many letters fit the column of a page. The source has 120."""
+ELSEWHERE = {
+    "next_version": "VersionProcessor",
+    "allows": "Guard",
+    "first_id": "SessionList",
+    "Barrier._until_deleted": "StartLine",
+    "DoubleBarrier._come_in": "MeetingPoint",
+    "DoubleBarrier._go_out": "MeetingPoint",
+}
+"""Code that gives an exercise away although the exercise overrides another method, and the class of that exercise."""
 
 
 def excerpt(name: str, path: str) -> str:
-    """The source of ``coordinator.Coordinator.conclude`` of a protocol, as a fenced block titled by its file.
+    """Code as a fenced block titled by its file. If it answers an exercise, it is folded, and links to the exercise."""
+    file, found = located(name, path)
+    code = with_translated_comments(DOCSTRING.sub(_refilled, dedent(inspect.getsource(found)).rstrip()))
+    block = f'```python title="{file}"\n{code}\n```'
+    functions = list(filter(inspect.isfunction, (found, *vars(found).values())))
+    for page, number, exercise, originals in _exercises():
+        if any(each in originals or ELSEWHERE.get(each.__qualname__) == exercise for each in functions):
+            link = f'<a href="{page}.html#do&amp;exercise={number}">{tr("exercise {number}", number=number)}</a>'
+            code = f"`{found.__name__}`"
+            words = tr("{code} answers {exercise}. Unfold it when you have tried.", code=code, exercise=link)
+            summary = f'<summary markdown="span">**{tr("Write it first:")}** {words}</summary>'
+            return f'<details class="write-first" markdown>\n{summary}\n\n{block}\n\n</details>'
+    return block
+
+
+@cache
+def _exercises() -> list[tuple[str, int, str, list[Any]]]:
+    """Of each exercise: its lesson's page, its number, its class, and the library's methods that it overrides."""
+    found = []
+    for lesson in (each for each in lessons() if not each.is_project):
+        classes = vars(load_module(lesson.folder / "exercise.py"))
+        for one in lesson.exercises:
+            originals = [getattr(classes[one.name].__base__, rule, None) for rule in one.rules]
+            found.append((f"lesson-{lesson.short}", one.number, one.name, originals))
+    return found
+
+
+def located(name: str, path: str) -> tuple[str, Any]:
+    """The file and the function or class that ``coordinator.Coordinator.conclude`` of a protocol names.
 
     In place of a protocol, `name` may be a package with dots, such as ``zookeeper.core.processors``.
     """
@@ -28,8 +69,7 @@ def excerpt(name: str, path: str) -> str:
         found: Any = reduce(getattr, rest.split("."), importlib.import_module(f"{package}.{module}"))
     except (ImportError, AttributeError) as error:
         raise BuildFailed(f"there is no {path} in {package}: {error}") from None
-    code = dedent(inspect.getsource(getattr(found, "fget", found))).rstrip()
-    return f'```python title="{package.replace(".", "/")}/{module}.py"\n{DOCSTRING.sub(_refilled, code)}\n```'
+    return f"{package.replace('.', '/')}/{module}.py", getattr(found, "fget", found)
 
 
 def _refilled(docstring: re.Match[str]) -> str:

@@ -52,7 +52,7 @@ FOR_LESSONS = (
     *("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect"),
 )
 """What only lessons load. Their tests import the real servers, even where those cannot run."""
-CATALOGUES = ("board", "checker", "reasons", "recipes", "rules", "runs", "site")
+CATALOGUES = ("excerpts", "board", "checker", "reasons", "recipes", "rules", "runs", "site")
 """The catalogues with what figures say, besides the narration of the stories."""
 
 

@@ -28,6 +28,7 @@ from tests.sentences.english import (
     of_solutions,
     of_stories,
 )
+from tests.sentences.english_of_excerpts import of_excerpts
 from tests.sentences.english_of_site import of_site
 
 FOLDER = Path(consensus_lab.__file__).parent / "language"
@@ -46,6 +47,7 @@ AREAS: dict[str, Callable[[], Iterable[Sentence]]] = {
     "recipes": of_recipes,
     "player": of_player,
     "site": of_site,
+    "excerpts": of_excerpts,
     "client_api": lambda: (Sentence(text, "a docstring of the client") for text in summaries()),
     "grader": partial(of_code, "grading", "old_versions"),
 }

@@ -39,6 +39,7 @@ def _statements(block: list[ast.stmt], path: str = "") -> Iterator[tuple[str, as
     """Each statement inside these functions: its nesting and first line as text, itself, and the block around it."""
     for statement in block:
         if path and isinstance(statement, ast.stmt):  # an `except` or a `case` is none, but has a block
-            yield path + ast.unparse(statement).partition("\n")[0], statement, block
+            is_prose = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)  # in any language
+            yield path + ("" if is_prose else ast.unparse(statement).partition("\n")[0]), statement, block
         for name in ("body", "handlers", "cases", "orelse", "finalbody"):
             yield from _statements(getattr(statement, name, []), f"{path}{name} ")

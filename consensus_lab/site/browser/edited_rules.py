@@ -19,7 +19,7 @@ from typing import Any
 from consensus_lab.check.engine.what_ran import RAN
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.process import Rule
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.site.browser.changed_lines import PROBE, Line, probe_changes
 from consensus_lab.site.browser.editable_rules import Editable, function_in
 
@@ -138,6 +138,11 @@ def _read(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
         if function.__code__.co_freevars == ("__class__",) and function.__closure__:
             function.__closure__[0].cell_contents = rule.owner  # so that super() means what it means in the original
     return written, lines
+
+
+def failure_text(message: str) -> str:
+    """An error's message in the reader's language, also where it names their text as if it were a file."""
+    return in_clauses(message).replace(FILE, tr(FILE))
 
 
 def line_in_rule(error: BaseException | None) -> int | None:

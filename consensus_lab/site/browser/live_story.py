@@ -16,7 +16,8 @@ from consensus_lab.board.deck import Telling, telling_of
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.language.sentences import in_clauses, tr, translated
+from consensus_lab.language.comments import with_translated_comments
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
 from consensus_lab.scenarios.free_run import free_run
@@ -27,7 +28,7 @@ from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldStep, WorldTrace
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.site.browser.editable_rules import Editable, editable_rules, listed
-from consensus_lab.site.browser.edited_rules import Edits, line_in_rule
+from consensus_lab.site.browser.edited_rules import Edits, failure_text, line_in_rule
 from consensus_lab.site.browser.offers import experiments_in, offers_in, settings_for
 from consensus_lab.site.browser.origins import Origin
 from consensus_lab.site.browser.runs import Json, Place, Run, Taken, written
@@ -67,7 +68,7 @@ class LiveStory:
         return {"rules": listed(self._rules, taught), "kinds": usual_bound(self.story), "settings": settings}
 
     def source(self, rule: str) -> str:
-        return self._rules[rule].source
+        return with_translated_comments(self._rules[rule].source)
 
     def follow(self, saved: Json, tell: Callable[[Json], None]) -> Json:
         """Make a saved run again, or the story's, as far as that is possible, and give the reason if a step is not.
@@ -111,7 +112,7 @@ class LiveStory:
                 steps.append(world.step(*pick))
             except (Impossible, BadChoice, RuleFailed) as error:
                 reason = error.reason if isinstance(error, Impossible) else str(error)
-                return start, steps, {"choice": text or "…", "why": in_clauses(reason), "line": line_in_rule(error)}
+                return start, steps, {"choice": text or "…", "why": failure_text(reason), "line": line_in_rule(error)}
             world = steps[-1].world
             if len(steps) % 500 == 0:
                 tell({"done": len(steps), "count": len(taken)})

@@ -11,7 +11,7 @@ from consensus_lab.language.sentences import in_clauses, language, tr
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.site.browser.cluster import after_clicks
-from consensus_lab.site.browser.edited_rules import BadRule, line_in_rule
+from consensus_lab.site.browser.edited_rules import BadRule, failure_text, line_in_rule
 from consensus_lab.site.browser.live_story import LiveStory
 
 _stories: dict[str, LiveStory] = {}
@@ -37,7 +37,7 @@ def _sentence(error: BaseException, *, theirs: bool) -> str:
     if isinstance(error, Impossible):
         return tr("That is not possible here: {reason}.", reason=in_clauses(error.reason))
     if isinstance(error, BadRule | BadInput | BadChoice | RuleFailed):
-        return in_clauses(str(error))
+        return failure_text(str(error))
     what = f"{type(error).__name__}: {error}"
     return what if theirs else tr("The simulator could not do this ({error}).", error=what)
 

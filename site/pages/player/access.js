@@ -14,6 +14,7 @@
 
   document.addEventListener("DOMContentLoaded", () => {
     repair();
+    for (const line of document.querySelectorAll(".highlight code > span[id]")) line.style.setProperty("--indent", /^ */.exec(line.textContent)[0].length); // for code.css
     const article = document.querySelector(".md-content");
     // The theme adds its own parts later. What a figure changes needs no repair.
     const others = ({ target }) => !target.closest("trace-player");

@@ -33,7 +33,7 @@
       more.append(this.requests.box, this.start);
       below.append(this.status, handles.row, more, this.runs);
       player.after(below, this.rules);
-      figure.classList.add("lab-open", "story-answered"); // the title need hide no answer now
+      figure.classList.add("lab-open");
       addEventListener("resize", () => this.widen());
       this.widen();
     }

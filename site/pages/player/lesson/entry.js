@@ -1,5 +1,5 @@
 // "Do it here": while the address ends in #do, the workbench takes the place of a lesson's page. Its scripts are loaded
-// only then. #do&code=... has code in it (see share.js).
+// only then. #do&code=... has code in it (see share.js), and #do&exercise=2 opens that exercise.
 (function (lab) {
   "use strict";
 
@@ -16,7 +16,7 @@
   }
 
   async function follow(button) {
-    const [wanted, code = ""] = /^#do(?:&code=(.*))?$/.exec(location.hash) ?? [];
+    const [wanted, code = "", number] = /^#do(?:&code=(.*)|&exercise=(\d+))?$/.exec(location.hash) ?? [];
     if (!wanted) {
       if (!document.body.classList.contains("working")) return;
       document.body.classList.remove("working");
@@ -28,6 +28,9 @@
       const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code));
       document.body.classList.add("working");
       await bench.appear();
+      if (!number) return;
+      history.replaceState(null, "", "#do"); // a reload returns to the exercise that the student has reached by then
+      bench.choose(bench.lesson.exercises[number - 1] ?? bench.exercise);
     } catch (error) {
       opened = null;
       Object.assign(button.nextElementSibling, { role: "alert", textContent: lab.tr("The editor cannot be opened: {reason}", { reason: error.message }) });
