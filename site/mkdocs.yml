@@ -83,7 +83,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - Foundations:
           - Why distribution is hard: distribution.md
           - LESSON ping
-#T          - Time, order and replicas: time-and-order.md
+          - Time, order and replicas: time-and-order.md
           - Transactions and isolation: transactions.md
       - Atomic commit:
           - Two-phase commit: two-phase-commit.md

@@ -2,7 +2,7 @@
 # for one of them gives this chapter first, however often other pages use the word.
 getting-started: [install, installation, legend]
 distribution: [CAP, CAP theorem, BASE, split brain, network partition, netsplit, two generals]
-#Ttime-and-order: [Lamport clock, logical clock, happens-before, replicated state machine, state machine replication, SMR]
+time-and-order: [Lamport clock, logical clock, happens-before, replicated state machine, state machine replication, SMR]
 transactions: [ACID, isolation level, dirty read, phantom read, serializable, serialisable, serializability]
 two-phase-commit: [2PC, two-phase commit, 2-phase commit, XA, presumed abort]
 three-phase-commit: [3PC, three-phase commit, 3-phase commit, precommit, pre-commit]

@@ -2,7 +2,7 @@
 # chapter first, however often other pages use the word. Other spellings of a term stand beside it.
 getting-started: [安装, 图例]
 distribution: [集中式, 通信异常, 节点故障, 网络分区, 脑裂, 三态, 两军问题, 两将军问题, CAP, 可用性, 分区容错性, BASE, 基本可用, 软状态, 最终一致性]
-#Ttime-and-order: [逻辑时钟, 复制状态机, 状态机复制]
+time-and-order: [逻辑时钟, 复制状态机, 状态机复制]
 transactions: [ACID, 原子性, 隔离性, 持久性, 隔离级别, 脏读, 不可重复读, 幻读, 可重复读, 串行化, 分布式事务]
 two-phase-commit: [二阶段提交, 两阶段提交, 两段式提交, 二段式提交, XA, 2PC, 协调者, 参与者, 同步阻塞, 单点问题]
 three-phase-commit: [三阶段提交, 三段式提交, 3PC, canCommit, preCommit, doCommit]

@@ -57,7 +57,11 @@ def handout_pages(own: Sequence[Lesson] = ()) -> dict[str, str]:
 
 def handout_titles() -> dict[str, str]:
     """How other pages name these pages in a sentence."""
-    return {f"lesson-{lesson.short}": tr("lesson {number}", number=number_of(lesson)) for lesson in lessons()}
+    return {f"lesson-{lesson.short}": _label(lesson) for lesson in lessons()}
+
+
+def _label(lesson: Lesson) -> str:
+    return tr("lesson {number}", number=number_of(lesson))
 
 
 def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
@@ -88,7 +92,8 @@ def page(lesson: Lesson) -> str:
     handout = with_story_links(CHAPTERS.sub("](", whole_handout(lesson)), beside)
     sections = re.split(r"^(?=## )", handout, flags=re.MULTILINE)
     sections[0] = sections[0].replace("\n", f"\n\n{invitation(lesson)}\n\n{OPENING}\n", 1)
-    parts = [*sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
+    label = f'<p class="chapter-number" data-search-exclude><b>✎ {_label(lesson)}</b></p>'
+    parts = [label, *sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
     if lesson.name not in NEEDS_SERVERS:
         start = tr("Press **Do it here** at the top of this page. Or, with the installed program:") + f"\n\n{start}"
     parts += [f"## {tr('How to begin')} {{#how-to-begin}}", start, f"## {tr('Hints')} {{#hints}}"]
@@ -124,8 +129,9 @@ def invitation(lesson: Lesson) -> str:
     """The button that opens the editor, or the reason why there is none."""
     if lesson.name in NEEDS_SERVERS:
         why = tr(
-            "This project needs [the installed program](getting-started.md#install). Its grader starts three real servers, "
-            "connects to them over TCP and kills them, and a browser can neither start a process nor open a socket."
+            "This project needs [the installed program](getting-started.md#install). Its grader starts three real "
+            "servers, connects to them over TCP and kills them, and a browser can neither start a process nor open "
+            "a socket."
         )
         return f'<div class="work-invitation" markdown>\n\n{why}\n\n</div>'
     button = f'<button type="button" class="work-primary" data-lesson="{lesson.name}">{tr("Do it here")}</button>'
