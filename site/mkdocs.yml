@@ -27,7 +27,7 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
+extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
@@ -59,6 +59,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/playground.js
   - player/home.js
   - player/shell.js
+  - player/practise.js
   - player/offline-copy.js
   - player/offline.js
   - player/lesson/entry.js
@@ -161,3 +162,4 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - Reading list: reading.md
   - Teaching:
       - For teachers: teaching.md
+      - Problem sheets: problems.md

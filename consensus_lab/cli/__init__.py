@@ -46,6 +46,7 @@ HEADINGS = {
     "Teach": {
         "new": "Write the first files of a protocol or a lesson of your own.",
         "lesson": "Check a lesson of your own before students get it.",
+        "problems": "Write a sheet of new problems, and its key.",
         "kit": "Make an autograder for Gradescope or GitHub.",
     },
     "ZooKeeper": {

@@ -44,7 +44,7 @@ UNUSED = re.compile(r"pygments/lexers/(?!(__init__|_mapping|python|diff)\.py)|ka
 FOLDER = "laboratory"
 NEEDED = (
     *("__init__.py", "old_names.py", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
-    *("zookeeper", "board", "site/__init__.py", "site/browser"),
+    *("zookeeper", "board", "problems", "site/__init__.py", "site/browser"),
 )
 """What runs in the reader's browser."""
 FOR_LESSONS = (

@@ -8,6 +8,7 @@ from typing import Any
 import yaml
 
 from consensus_lab.check.linearizability import HistoryRuling
+from consensus_lab.problems.catalogue import KINDS as PROBLEM_KINDS
 from consensus_lab.scenarios.catalogue import protocol, protocols
 from consensus_lab.scenarios.contrast import load_contrast, shipped
 from consensus_lab.scenarios.contrast import result as contrast
@@ -17,7 +18,8 @@ from tests.sentences.english import SITE, Sentence, of_code
 
 def of_site() -> Iterator[Sentence]:
     """What the build of the site puts into its pages, and the names in its menu."""
-    yield from of_code("site")
+    yield from of_code("site", "problems")
+    yield from (Sentence(kind.__doc__ or "", "a kind of problem") for kind in PROBLEM_KINDS.values())
     config = yaml.safe_load((SITE / "mkdocs.yml").read_text(encoding="utf-8"))
     yield Sentence(config["site_description"], "mkdocs.yml")
     yield from (Sentence(palette["toggle"]["name"], "mkdocs.yml") for palette in config["theme"]["palette"])

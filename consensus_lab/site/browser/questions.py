@@ -63,6 +63,10 @@ def _answer(question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) ->
         from consensus_lab.site.browser.tree_shell import after_lines  # other figures start faster without it
 
         return after_lines(question["lines"], question["wall"])
+    if question["ask"] == "practise":
+        from consensus_lab.site.browser.practise import practise
+
+        return practise(**question["about"])
     figure = question["figure"]
     story = LiveStory(question["story"], question.get("edits")) if question["ask"] == "open" else _stories[figure]
     if question["ask"] == "source":

@@ -1,0 +1,80 @@
+"""``consensus-lab problems``: sheets, and their keys in a folder of their own."""
+
+import re
+import secrets
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+
+import click
+
+from consensus_lab.cli import example
+from consensus_lab.cli.arguments import write
+from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.grading.class_list import Student, read_class_list
+from consensus_lab.grading.workbook import writing
+from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.sentences import tr
+from consensus_lab.problems.catalogue import CHAPTERS, KINDS, Kind, kinds_of, sheet
+from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page
+
+PATH = click.Path(path_type=Path)
+
+
+@click.command(epilog=example("consensus-lab problems paxos who-wins --count 6", "consensus-lab problems --list"))
+@click.argument("names", nargs=-1, metavar="[CHAPTER|KIND]...")
+@click.option("--seed", help="Keep it secret: it gives the same problems again.  [default: a new one]")
+@click.option("--count", type=click.IntRange(1, 200), help="Problems on a sheet.  [default: one of each kind]")
+@click.option("--class", "roll", type=PATH, metavar="FILE", help="A class list as CSV: a sheet for each student.")
+@click.option("--out", type=PATH, default="problems", metavar="FOLDER", show_default=True, help="Where to write.")
+@click.option("--list", "lists", is_flag=True, help="List the kinds with their chapters.")
+def command(names: tuple[str, ...], seed: str, count: int | None, roll: Path | None, out: Path, lists: bool) -> None:
+    """Write a sheet of new problems on these chapters, or of these kinds, and a separate key.
+
+    Both come as Markdown and as a page to print. The key also has a quiz for Moodle, and each problem's run for 'play'.
+    """
+    kinds, seed = kinds_of(names), seed or secrets.token_hex(6)
+    if lists:
+        for name, kind in (each for each in KINDS.items() if each[1] in kinds):
+            chapters = ", ".join(chapter for chapter, served in CHAPTERS.items() if kind in served)
+            click.echo(f"{name:20}{tr(kind.__doc__ or '')}\n{'':20}({chapters})")
+        return
+    students = read_class_list(roll) if roll else [Student("")]
+    with writing(out):
+        if (out / "sheets").exists() or (out / "key").exists():  # it may be the only key to sheets that are handed out
+            raise BadInput(tr("{folder} has sheets or a key already. Name another folder with --out.", folder=out))
+        (out / "key" / "runs").mkdir(parents=True)
+        (out / "sheets").mkdir()
+    for name, text in _files(kinds, count or len(kinds), seed, students, out.resolve().name):
+        write(out / name, text)
+    click.echo(
+        tr("Hand out {sheets}. Keep {key} and the seed: {seed}", sheets=out / "sheets", key=out / "key", seed=seed)
+    )
+
+
+def _files(kinds: list[Kind], count: int, seed: str, students: list[Student], quiz: str) -> Iterator[tuple[str, str]]:
+    """Paths and texts. A student's seed comes from name and id, so adding one to the list changes no other sheet."""
+    stems, seen, articles, questions = Counter(["all"]), set[int](), [], []
+    about = tr("Seed: {seed}. Run the commands in the folder of this key.", seed=seed)
+    with ProgressLine(len(students)) as progress:
+        for done, student in enumerate(students):
+            progress.show("", done)
+            who = " ".join(f"{student.name} {student.id or student.email}".split())
+            stems[stem := "-".join(re.findall(r"[^\W_]+", who.casefold()))[:50] or "sheet"] += 1
+            stem += f"_{stems[stem]}" * (stems[stem] > 1)
+            problems = sheet(kinds, count, f"{seed}/{stem}", seen)
+            runs = {f"runs/{stem}-{number:02}.txt": problem for number, problem in enumerate(problems, 1)}
+            handout = (tr("Problems"), tr("Name: {name}", name=who or "_" * 32), problems, list[str]())
+            key = (f"{tr('Answer key')} {who}".strip(), about, problems, [f"consensus-lab play {run}" for run in runs])
+            for folder, parts in (("sheets", handout), ("key", key)):
+                yield f"{folder}/{stem}.md", markdown(*parts)
+                yield f"{folder}/{stem}.html", page(parts[0], [article(*parts)])
+            articles.append(article(*handout))
+            for number, (run, problem) in enumerate(runs.items(), 1):
+                yield f"key/{run}", problem.script
+                questions.append(moodle_question(problem, f"{quiz}/{number:02} {problem.title}", run))
+    yield "key/moodle.xml", filled("quiz.xml", questions="".join(questions))
+    if len(students) > 1:
+        yield "sheets/all.html", page(tr("Problems"), articles)
+    if repeats := len(students) - len(seen):
+        click.echo(tr("Sheets that repeat another: {count}. A higher --count avoids that.", count=repeats), err=True)

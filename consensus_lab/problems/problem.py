@@ -1,0 +1,108 @@
+"""A problem, and the run from which its key is read."""
+
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.catalogue import words_of
+from consensus_lab.scenarios.script import read_script
+from consensus_lab.scenarios.script_runner import Stage
+from consensus_lab.sim import Choice, Deliver, Drop
+from consensus_lab.sim.pickers import Seeded
+
+Table = Sequence[Sequence[object]]
+"""Rows of cells. The first row has the headings."""
+
+
+class Run(Stage):
+    """A run that writes its own scenario file. Only `claims` are judged, because most draws are thrown away."""
+
+    def __init__(self, protocol: str, cast: str = "", *, claims: str = "", **head: str) -> None:
+        head = {"protocol": protocol, "cast": cast, "invariants": claims, **head}
+        self.head = [f"{key}: {value}" for key, value in head.items() if value]
+        self.lines: list[str] = []
+        self.events: list[str] = []
+        read = read_script("\n".join(["title: A problem", *self.head, "", "run"]), "a problem")
+        picker = Seeded(read.seed, read.conditions)
+        super().__init__(read.cast if claims else read.cast.claiming(), picker, words_of(read.cast))
+
+    def __getitem__(self, node: str) -> Any:
+        return self.world.processes[node]
+
+    def do(self, *choices: Choice | str, sync: bool = True) -> None:
+        """Take these steps. With `sync`, what a node writes in one is on its disk before the next."""
+        for choice in choices:
+            known = len(self.violations)
+            self.take(choice)
+            self.lines += [str(choice), *(f"expect violated {v.invariant.name}" for _, v in self.violations[known:])]
+            if sync and (node := self.steps[-1].choice.actor) and self.world.machines[node].unwritten:
+                self.do(f"sync {node}")
+
+    def wait(self, seconds: float = 0.1) -> None:
+        self.run(seconds=seconds)
+        self.lines.append(f"run for {seconds} s")
+
+    def arrivals(self, sender: str = "", to: str = "") -> list[Deliver]:
+        """The messages that can arrive next, from any node and to any unless one is named."""
+        moves = (move for move in self.world.moves() if isinstance(move, Deliver))
+        return [move for move in moves if sender in ("", move.sender) and to in ("", move.to)]
+
+    def lose_all(self) -> None:
+        self.do(*(Drop(each.sender, each.to, each.message) for each in self.world.network.flight))
+
+    def received(self, node: str) -> list[Any]:
+        return [s.choice.message for s in self.steps if isinstance(s.choice, Deliver) and s.choice.to == node]
+
+    def decided(self, node: str) -> list[Any]:
+        return [each.value for each in self.world.decisions if each.node == node]
+
+    def note(self, event: str) -> int:
+        """Tell what has just happened, in the problem's `table` and in the run's narration. Returns its number."""
+        self.events.append(event)
+        self.lines.append(f"> ({len(self.events)}) {event}")
+        return len(self.events)
+
+    @property
+    def table(self) -> Table:
+        return [(tr("Step"), tr("What happens")), *enumerate(self.events, 1)]
+
+    def skip_to_here(self) -> None:
+        """Show all steps so far as one round, because the problem gives only the state that they lead to."""
+        self.lines = ["fold " + tr("This is the state that the problem describes."), *self.lines, "rounds"]
+
+
+class Problem(NamedTuple):
+    """Without `options` the answer is written down. With them one is chosen, or all that are right if `several`."""
+
+    run: Run
+    given: str
+    table: Table
+    question: str
+    reason: str
+    right: Sequence[str]
+    options: Sequence[str] = ()
+    several: bool = False
+    title: str = ""
+
+    @property
+    def asked(self) -> str:
+        """What makes two problems the same."""
+        return repr((self.given, self.table, self.question))
+
+    @property
+    def script(self) -> str:
+        """The scenario file of its run."""
+        return "\n".join([f"title: {self.title}", *self.run.head, "", *self.run.lines, ""])
+
+
+def ticked(verdicts: dict[str, bool]) -> tuple[list[str], list[str], bool]:
+    """A problem's `right`, `options` and `several`, from whether each option is right."""
+    return [option for option, is_right in verdicts.items() if is_right], list(verdicts), True
+
+
+def step_name(number: int) -> str:
+    return tr("step {number}", number=number)
+
+
+def listed(things: Iterable[object], between: str = ", ") -> str:
+    return tr(between).join(map(str, things)) or "—"
