@@ -7,6 +7,7 @@ from typing import Any
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.picture import Board
+from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_runner import Stage
@@ -30,6 +31,11 @@ def played(protocol: str, parameters: str, lines: Iterable[str], board: str = ""
 def stage_of(cast: Cast) -> Stage:
     """A run without faults, at its start."""
     return Stage(cast, Seeded(1, CALM))
+
+
+def unjudged(cast: Cast) -> Stage:
+    """A run that takes lines of a scenario and checks no invariant, so that a wrong rule plays to its end."""
+    return Stage(cast.claiming(), Seeded(1), words_of(cast))
 
 
 def tree_of(world: World) -> Board:

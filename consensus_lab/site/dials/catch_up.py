@@ -11,11 +11,9 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.zab.leader_synchronization import CutsNobodysLog
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.messages import DIFF, PROPOSAL, SNAP, TRUNC, Zxid
-from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Deliver
-from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.dials import Control, Dial, Shown
+from consensus_lab.site.dials._runs import unjudged
 
 LEADER, LONGEST, WINDOW, FROM_DISK = 6, 8, 3, 1
 
@@ -40,7 +38,7 @@ def joining(rule: str, last: int) -> Joining:
         from_disk=FROM_DISK if rule == "disk" else 0,
         peer=CutsNobodysLog if rule == "adds" else None,
     )
-    stage = Stage(cast.claiming(), Seeded(1), words_of(cast))
+    stage = unjudged(cast)
     stage.take("crash n2")
     stage.run(seconds=1)
     sent = [step.choice.message for step in stage.steps if isinstance(step.choice, Deliver) and step.choice.to == "n1"]

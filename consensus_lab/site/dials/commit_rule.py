@@ -5,18 +5,16 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.scenes import scene_of
 from consensus_lab.board.well_formed import well_formed
 from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.zab.broadcast import CommitsOnOneDisk, WaitsForEveryDisk
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.board import clients
-from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import World
-from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.dials import Control, Dial, Shown
+from consensus_lab.site.dials._runs import unjudged
 
 RULES = {1: CommitsOnOneDisk, 2: None, 3: WaitsForEveryDisk}
 
@@ -29,8 +27,7 @@ def answered(world: World) -> bool:
 @cache
 def world_after(disks: int, fault: str) -> World:
     """A client of n3 adds 5. The disks write in the order n3, n1, n2, and a leader crashes as soon as it answers."""
-    cast = zab.cast(ticking=False, peer=RULES[disks])
-    stage = Stage(cast.claiming(), Seeded(1), words_of(cast))
+    stage = unjudged(zab.cast(ticking=False, peer=RULES[disks]))
     stage.run(seconds=1)
     if fault == "follower":
         stage.take("crash n1")
@@ -51,12 +48,7 @@ def show(disks: int, fault: str) -> Shown:
     """The board with clients, a second after the write."""
     world = world_after(disks, fault)
     board = well_formed(clients(world)._replace(note=Chip()))
-    down = Chip(tr("✗ down"), "red")
-    cards = (
-        Card(me, "", badge) if me in world.processes else Card(me, "", down, "down")
-        for me, badge in board.badges.items()
-    )
-    return Shown(Scene(board, tuple(cards)), sentence(world))
+    return Shown(scene_of(board, world, ()), sentence(world))
 
 
 def sentence(world: World) -> str:

@@ -10,11 +10,9 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos.board import board
-from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import World
-from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.dials import Control, Dial, Shown
+from consensus_lab.site.dials._runs import unjudged
 
 VOTERS = ("a1", "a1 a2", "a1 a2 a3", "a2 a3 a4", "a3 a4 a5")
 ASKED = ("a1 a2 a3", "a2 a3 a4", "a3 a4 a5", "a4 a5")
@@ -23,8 +21,7 @@ ASKED = ("a1 a2 a3", "a2 a3 a4", "a3 a4 a5", "a4 a5")
 @cache
 def world_after(voters: str, asked: str) -> World:
     """a5 votes for red, `voters` vote for blue in a higher ballot, and p3 proposes after the promises of `asked`."""
-    cast = paxos.cast(3, 5, 1, promise_quorum=len(asked.split()))
-    stage = Stage(cast.claiming(), Seeded(1), words_of(cast))
+    stage = unjudged(paxos.cast(3, 5, 1, promise_quorum=len(asked.split())))
     for proposer, promising, voting in (("p1", "a3 a4 a5", "a5"), ("p2", "a1 a2 a3", voters), ("p3", asked, "")):
         stage.take(f"submit {proposer} Propose")
         stage.take(f"sync {proposer}")

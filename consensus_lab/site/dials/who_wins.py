@@ -10,10 +10,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.election.votes import LargestNumberFirst, LongestLogFirst
 from consensus_lab.protocols import election
 from consensus_lab.protocols.election.board import role
-from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.dials import Control, Dial, Shown
+from consensus_lab.site.dials._runs import unjudged
 
 Disk = tuple[int, tuple[str, ...]]
 """A currentEpoch and a log."""
@@ -30,8 +28,7 @@ EPOCH, VOTE = "0", "9"
 def servers_after(rule: str, disks: tuple[Disk, ...]) -> dict[str, Any]:
     """The servers when the election is over."""
     zxids, epochs = [log[-1] for _, log in disks], [str(epoch) for epoch, _ in disks]
-    cast = election.cast(zxids=zxids, epochs=epochs, peer=RULES[rule])
-    stage = Stage(cast.claiming(), Seeded(1), words_of(cast))
+    stage = unjudged(election.cast(zxids=zxids, epochs=epochs, peer=RULES[rule]))
     stage.run(seconds=0.3)
     return dict(stage.world.processes)
 
