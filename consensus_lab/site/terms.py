@@ -53,7 +53,7 @@ def _thin_out(parent: Element, seen: set[str], plain: bool = False) -> None:
             inside = set(seen) if child.tag == "details" else seen
             _thin_out(child, inside, plain or child.tag in (*HEADINGS, "a", "summary", "th"))
         elif plain or (meaning := child.get("title", "").split(COLON, 1)[-1]) in seen:
-            child.tag = None  # type: ignore[assignment]  # Markdown then writes only its text
+            child.tag, child.attrib = "span", {}
         else:
             seen.add(meaning)
 
