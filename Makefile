@@ -12,7 +12,7 @@ PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-c
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab test test-all soak test-ensemble test-windows check sentences site bench fuzz
+.PHONY: help lab test test-all soak test-ensemble test-windows check sentences site book bench fuzz
 help:
 	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
 	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
@@ -24,6 +24,7 @@ help:
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
 	@echo "                                                        SITE_URL: its public address; SITE_EDIT: where to edit)"
+	@echo "make book      the same, with the chapters of each language as a PDF"
 	@echo "make bench     time the screen, the simulator, the checker and the network"
 	@echo "make fuzz      feed the server's readers any bytes, for ten minutes (ARGS: seconds, readers)"
 
@@ -61,9 +62,9 @@ check: $(VENV)/.installed-test
 sentences: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.sentences $(ARGS)
 
-site: $(VENV)/.installed-test
-	@$(BIN)/python -m consensus_lab.site "$(SITE_DIR)" --url "$(SITE_URL)" --edit "$(SITE_EDIT)"
-	@echo "The site is in $(SITE_DIR)"
+site book: $(VENV)/.installed-test
+	@$(BIN)/python -m consensus_lab.site "$(SITE_DIR)" --url "$(SITE_URL)" --edit "$(SITE_EDIT)" $(if $(filter book,$@),--book)
+	@echo "The site is in $(SITE_DIR)$(if $(filter book,$@), with book.pdf and zh/book.pdf)"
 
 bench: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.bench $(ARGS)

@@ -29,13 +29,15 @@ jobs:
       - id: pages
         uses: actions/configure-pages@v5
       - name: Install
-        run: python -m pip install -c constraints.txt -e ".[site]"
+        run: |
+          python -m pip install -c constraints.txt -e ".[book]"
+          sudo apt-get update && sudo apt-get install -y fonts-noto-cjk # for the Chinese book
       - name: Build
         env:
           SITE: ${{ steps.pages.outputs.base_url }}
           REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
         run: >-
-          python -m consensus_lab.site "$RUNNER_TEMP/site" --whole
+          python -m consensus_lab.site "$RUNNER_TEMP/site" --whole --book
           --url "$SITE" --repository "$REPOSITORY.git" --edit "$REPOSITORY/edit/$GITHUB_REF_NAME/"
       - uses: actions/upload-pages-artifact@v4
         with:

@@ -63,7 +63,7 @@ def read_class_list(path: Path) -> list[Student]:
         with suppress(csv.Error):
             tables.append(list(csv.reader(io.StringIO(text), delimiter=separator, skipinitialspace=True, strict=True)))
     headed = [table[row:] for table in tables for row in range(min(len(table), MOST_TITLE_ROWS))]
-    table = max(headed, key=lambda rows: _known(rows[0]), default=[[]])
+    table = max([[[""]], *headed], key=lambda rows: _known(rows[0]))
     if not _known(table[0]):  # then only a single column is clear
         table = [[]] if re.search(r'[,;\t|"]', text) else [["name"], *([line] for line in text.split("\n"))]
     headings = list(map(letters, table[0]))

@@ -8,6 +8,7 @@ from importlib.util import find_spec
 from consensus_lab.language.command_lines import shell_line
 
 NEEDED = {
+    "book": "beautifulsoup4>=4.13 pypdf>=6",
     "cluster": "distributed>=2025.1",
     "fast": "numpy>=2",
     "metrics": "prometheus-client>=0.21",

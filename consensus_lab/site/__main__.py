@@ -19,7 +19,8 @@ def main(arguments: list[str]) -> int:
     asked = options().parse_args(arguments)
     try:
         addresses = Addresses(asked.url, asked.edit, asked.repository or known_address())
-        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=own_lessons(asked.lesson))
+        own = own_lessons(asked.lesson)
+        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=own, book=asked.book)
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -40,6 +41,7 @@ def options() -> argparse.ArgumentParser:
     add("--edit", default="", metavar="ADDRESS", help=f"{edited}; each page then links to its source")
     add("--repository", default="", metavar="ADDRESS", help="for the install lines; by default where this came from")
     add("--lesson", action="append", type=Path, default=[], metavar="FOLDER", help="a lesson of your own; repeatable")
+    add("--book", action="store_true", help="also print the chapters as book.pdf; it needs Chrome or Chromium")
     add("--whole", action="store_true", help="fail if the site lacks a part, such as Python for the browser")
     add("--only", nargs="+", default=(), metavar="PAGE", help="a quick preview of these pages, such as paxos")
     return parser

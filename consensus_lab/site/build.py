@@ -11,6 +11,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.kernel.extras import install_command
+from consensus_lab.site.book.printing import add_books, printer
 from consensus_lab.site.edition import CHINESE, add_edition, tag_pages
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, STYLE, style_sheet
@@ -38,6 +39,7 @@ def build(
     successor: Path | None = None,
     only: Collection[str] = (),
     own: Sequence[Lesson] = (),
+    book: bool = False,
 ) -> list[str]:
     """Make the whole site in `target`, which is new, empty or an older build. Returns sentences on what it lacks.
 
@@ -46,6 +48,8 @@ def build(
     """
     target = target.expanduser().resolve()
     refuse_unfit(target, sources)
+    if book:
+        printer()  # to fail before the long part
     with tempfile.TemporaryDirectory(prefix="consensus-lab-site-") as aside:
         copy, new = Path(aside, "site"), Path(aside, "built")
         shutil.copytree(sources, copy)
@@ -69,6 +73,8 @@ def build(
             for made in builds:
                 zensical(made, successor if made == config else successor / CHINESE)
         lacking = [add_laboratory(new, (*lessons(), *own)), add_editor(new), fonts]
+        if book:
+            add_books(new, addresses.site, only)
         list_files(new)
         _replace(target, new)
     return [sentence for sentence in lacking if sentence]

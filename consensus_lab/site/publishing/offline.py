@@ -9,7 +9,7 @@ from pathlib import Path
 LIST = "offline.json"
 FORMAT = 1
 """The script of an older build reads this list when it updates itself, so a later format needs a file of its own."""
-NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", LIST)
+NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf", LIST)
 """No page asks for these, and hosts treat them in their own ways: they hide them, convert them, or answer with 404."""
 
 

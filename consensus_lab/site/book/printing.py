@@ -1,0 +1,75 @@
+"""Prints the book with Chromium, which draws the boards just as the site shows them."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Collection
+from importlib.util import find_spec
+from pathlib import Path
+
+from consensus_lab.kernel.extras import install_command
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import tr
+from consensus_lab.site.chapters import chapters
+from consensus_lab.site.edition import CHINESE
+from consensus_lab.site.errors import BuildFailed
+
+BROWSERS = (
+    *("google-chrome", "chromium", "chromium-browser", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),
+    "C:/Program Files (x86)/Microsoft/Edge/Application/msedge.exe",
+)
+FLAGS = ("--headless", "--disable-background-networking", "--no-pdf-header-footer", "--generate-pdf-document-outline")
+BOOK, PLACE = "book.pdf", "<!-- book -->"
+
+
+def printer() -> str:
+    """The browser. Raises BuildFailed if anything is missing that the book needs."""
+    if not all(map(find_spec, ("bs4", "pypdf"))):
+        raise BuildFailed(f"the book needs Beautiful Soup and pypdf: {install_command('book')}")
+    if browser := next(filter(None, map(shutil.which, BROWSERS)), None):
+        return browser
+    raise BuildFailed("the book is printed by Chrome or Chromium, version 131 or newer; install one of them")
+
+
+def add_books(site: Path, address: str = "", only: Collection[str] = ()) -> None:
+    """Put the book beside the home page of each language, and link to it there. `only` names some chapters."""
+    from consensus_lab.site.book.manuscript import manuscript  # it needs the extra
+
+    if not (chosen := [chapter for chapter in chapters() if not only or chapter.page in only]):
+        raise BuildFailed("a book needs at least one chapter")
+    for code, folder in (("en", ""), (CHINESE, f"{CHINESE}/")):
+        with speaking(code):
+            html = manuscript(site / folder, chosen, address and f"{address.rstrip('/')}/{folder}")
+            link = f'<p><a href="{BOOK}">{tr("The book, as a PDF")}</a></p>'
+        _print_with_numbers(html, site / folder / BOOK)
+        home = site / folder / "index.html"
+        home.write_text(home.read_text(encoding="utf-8").replace(PLACE, link), encoding="utf-8")
+
+
+def _print_with_numbers(html: str, book: Path) -> None:
+    """Chromium cannot say on which page an anchor is, so a first print finds out. A number has a fixed width, so that
+    nothing moves in the second.
+    """
+    from pypdf import PdfReader
+
+    _print(html, book)
+    draft = PdfReader(book)
+    pages = {name: draft.get_destination_page_number(place) or 0 for name, place in draft.named_destinations.items()}
+    _print(re.sub(r'data-page-of="([^"]+)"[^>]*>', lambda link: f"{link[0]}{pages['/' + link[1]] + 1}", html), book)
+
+
+def _print(html: str, book: Path) -> None:
+    page = book.with_suffix(".html").absolute()
+    page.write_text(html, encoding="utf-8")
+    book.unlink(missing_ok=True)
+    as_root = ["--no-sandbox"] if hasattr(os, "geteuid") and os.geteuid() == 0 else []  # else it refuses to start
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
+        command = [printer(), *FLAGS, *as_root, f"--user-data-dir={profile}", f"--print-to-pdf={book}", page.as_uri()]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False)
+    page.unlink()
+    if not book.exists():
+        raise BuildFailed(f"{command[0]} has not printed the book:\n{done.stderr[-1000:]}")
