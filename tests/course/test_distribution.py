@@ -1,4 +1,4 @@
-"""The numbers of the first chapter are those of real runs."""
+"""The numbers of the first two chapters are those of real runs."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,10 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.dials import one_call
 
 COURSE = Path(__file__).parents[2] / "site"
-ENGLISH, CHINESE = ((COURSE / folder / "distribution.md").read_text("utf-8") for folder in ("pages", "zh"))
+ENGLISH, CHINESE = (
+    "".join((COURSE / folder / page).read_text("utf-8") for page in ("distribution.md", "time-and-order.md"))
+    for folder in ("pages", "zh")
+)
 
 
 def test_every_story_is_a_figure():
