@@ -47,9 +47,7 @@ def command(names: tuple[str, ...], seed: str, count: int | None, roll: Path | N
         (out / "sheets").mkdir()
     for name, text in _files(kinds, count or len(kinds), seed, students, out.resolve().name):
         write(out / name, text)
-    click.echo(
-        tr("Hand out {sheets}. Keep {key} and the seed: {seed}", sheets=out / "sheets", key=out / "key", seed=seed)
-    )
+    click.echo(tr("Hand out {sheets}. Keep {key}. Seed: {seed}", sheets=out / "sheets", key=out / "key", seed=seed))
 
 
 def _files(kinds: list[Kind], count: int, seed: str, students: list[Student], quiz: str) -> Iterator[tuple[str, str]]:

@@ -44,7 +44,7 @@ CHAPTERS: dict[str, tuple[Kind, ...]] = {
     "zab-specification": (zab.possible_logs, zab.diff_trunc_snap),
 }
 KINDS = {kind.__name__.replace("_", "-"): kind for kinds in CHAPTERS.values() for kind in kinds}
-UNEVEN = {foundations.who_waits, commit.ask_the_peers, commit.after_the_timeout, *CHAPTERS["consistency"]}
+UNEVEN = {foundations.who_waits, foundations.three_outcomes, commit.ask_the_peers, *CHAPTERS["consistency"]}
 """Chance favours one of their answers. So several problems are drawn, and each answer among them is equally likely."""
 
 
@@ -53,9 +53,8 @@ def kinds_of(names: Sequence[str]) -> list[Kind]:
     known = CHAPTERS | {name: (kind,) for name, kind in KINDS.items()}
     if wrong := [name for name in names if name not in known]:
         raise BadInput(f"there is no chapter or kind {wrong[0]!r}; {suggest(wrong[0], tuple(known))}")
-    return list(
-        {kind: None for turn in zip_longest(*(known[name] for name in names or KINDS)) for kind in turn if kind}
-    )
+    turns = zip_longest(*(known[name] for name in names or KINDS))
+    return list({kind: None for turn in turns for kind in turn if kind})
 
 
 def problems_of(kind: Kind, seed: str) -> Iterator[Problem]:

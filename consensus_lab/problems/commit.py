@@ -39,7 +39,8 @@ def decide_alone(dice: Random) -> Problem:
     given = tr("In two-phase commit the coordinator crashes, and all links fail. No further message arrives.")
     reason = tr("Only one that has voted yes and has not heard the decision must wait: {states}.", states=_alone(run))
     question = tr("Which participants have decided already, or may decide alone?")
-    return Problem(run, given, table, question, reason, *ticked({p: bool(run.decided(p)) for p in PARTICIPANTS}))
+    decided = dict(run.world.decisions)
+    return Problem(run, given, table, question, reason, *ticked({p: p in decided for p in PARTICIPANTS}))
 
 
 def ask_the_peers(dice: Random) -> Problem | None:
@@ -60,10 +61,11 @@ def ask_the_peers(dice: Random) -> Problem | None:
     return Problem(run, given, table, question, reason, [ends[run[node].state.name]], list(ends.values()))
 
 
-def after_the_timeout(dice: Random) -> Problem:
+def after_the_timeout(dice: Random) -> Problem | None:
     """What do the timeouts of three-phase commit decide?"""
     run, table = _interrupted(dice, "three-phase-commit", "skeen")
     given = tr("In three-phase commit the coordinator crashes, and all links fail. There is no termination protocol.")
     reason = tr("A timeout commits only in PRECOMMIT, whatever the others do: {states}.", states=_alone(run))
     aborted = {node: run[node].state.name == "ABORT" for node in PARTICIPANTS}
-    return Problem(run, given, table, tr("Who has aborted when all timeouts are over?"), reason, *ticked(aborted))
+    problem = Problem(run, given, table, tr("Who has aborted when all timeouts are over?"), reason, *ticked(aborted))
+    return None if all(aborted.values()) and dice.random() < 0.7 else problem

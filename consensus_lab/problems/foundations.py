@@ -23,16 +23,12 @@ def three_outcomes(dice: Random) -> Problem:
     }
     run, seats = Run("ping", "requests=none"), {seat: dice.choice(list(fates)) for seat in ("A1", "A2", "A3")}
     for seat, fate in seats.items():
-        run.do(
-            f"submit caller Book({seat})", *(line.format("Refused" if seat == "A3" else "Done") for line in fates[fate])
-        )
-    booked, unknown = sorted(run["server"].booked), [seat for seat in seats if Unknown(seat) in run.decided("caller")]
+        run.do(f"submit caller Book({seat})", *(s.format("Refused" if seat == "A3" else "Done") for s in fates[fate]))
+    booked, unknown = sorted(run["server"].booked), [s for s in seats if ("caller", Unknown(s)) in run.world.decisions]
     claims = {tr("{seat} is booked", seat=seat): seat in booked for seat in ("A1", "A2")}
     claims |= {tr("the call for {seat} ends as “unknown”", seat=seat): seat in unknown for seat in seats}
     given = tr("A1 and A2 are free, and there is no seat A3. A caller asks once for each, with a timeout.")
-    reason = tr(
-        "A timeout undoes nothing. Timed out: {late}. Booked: {done}.", late=listed(unknown), done=listed(booked)
-    )
+    reason = tr("A timeout undoes nothing. Unknown: {late}. Booked: {done}.", late=listed(unknown), done=listed(booked))
     table = [(tr("Seat"), tr("What happens")), *seats.items()]
     return Problem(run, given, table, tr("What is true in the end?"), reason, *ticked(claims))
 
@@ -89,7 +85,7 @@ def _history(dice: Random) -> tuple[Run, list[Operation]]:
         client = dice.choice(sorted({"c1", "c2", "c3"} - {c.client for c in calls if (c.returned or 0) > called}))
         copy, value = dice.choice(("left", "right")), "blue" if calls else "red"
         run.do(f"submit {copy} " + (f"Write({value})" if verb == "put" else "Read"))
-        found = {"red": "red", "blue": "blue"}.get(run.decided(copy)[-1].version.value, 0)
+        found = {"red": "red", "blue": "blue"}.get(dict(run.world.decisions)[copy].version.value, 0)
         arguments, answer = (("x", value), None) if verb == "put" else (("x",), found)
         calls.append(Operation(client, verb, arguments, called, returned, answer))
         run.note(f"{client}: " + (f"write({value})" if verb == "put" else f"read() → {found or 'nothing'}"))
@@ -121,12 +117,9 @@ def is_it_linearizable(dice: Random) -> Problem:
         for read in (call for call in calls if call.verb == "get"):  # leave out the reads that the refutation can spare
             rest = [call for call in core if call != read]
             core = core if (_order(rest) if is_sequential else weaker.is_sequential(tuple(rest))) else rest
-        said = (
-            "No order of the calls {calls} explains the reads and keeps real time. Each client's own order can be kept."
-            if is_sequential
-            else "No order of the calls {calls} explains the reads and keeps even each client's own order."
-        )
-        right, reason = 2 - is_sequential, tr(said, calls=listed(calls.index(call) + 1 for call in core))
+        kept = tr("real time, although each client's order can be kept" if is_sequential else "each client's order")
+        said = "No order of the calls {calls} explains the reads and keeps {kept}."
+        right, reason = 2 - is_sequential, tr(said, kept=kept, calls=listed(calls.index(call) + 1 for call in core))
     return Problem(run, *_calls(calls), tr("What is this history?"), reason, [options[right]], options)
 
 

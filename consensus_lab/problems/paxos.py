@@ -47,10 +47,8 @@ def may_propose(dice: Random) -> Problem | None:
     run.do(*promises)
     given = tr("In Paxos, p4 wants {value}. All five acceptors promise its ballot 1.p4.", value=values[3])
     question = tr("p4 acts on the first three promises that arrive, which may be any. Which values can it propose?")
-    reason = tr(
-        "It takes the value of the highest vote reported, or its own if there is none. For example: {found}.",
-        found=listed((f"{majority} → {value}" for value, majority in majorities.items()), "; "),
-    )
+    found = listed((f"{majority} → {value}" for value, majority in majorities.items()), "; ")
+    reason = tr("It takes the value of the highest vote reported, or else its own. For example: {found}.", found=found)
     return Problem(run, given, table, question, reason, *ticked({value: value in majorities for value in VALUES}))
 
 
@@ -90,9 +88,8 @@ def _deed(run: Run, dice: Random) -> str:
 
 def broken_rule(dice: Random) -> Problem | None:
     """Which step breaks which rule?"""
-    role, wrong = dice.choice(
-        [("acceptor", "NoPromiseCheck"), ("acceptor", "PromiseEveryone"), ("proposer", "OwnValue")]
-    )
+    wrong = dice.choice(("NoPromiseCheck", "PromiseEveryone", "OwnValue", "OwnValue"))
+    role = "proposer" if wrong == "OwnValue" else "acceptor"
     run = Run("paxos", f"learners=1, {role}=consensus_lab.mutants.paxos:{wrong}", claims=", ".join(RULES))
     run.do("submit p1 Propose", "submit p2 Propose")
     broken = list[tuple[int, str, str]]()

@@ -53,9 +53,6 @@ class Run(Stage):
     def received(self, node: str) -> list[Any]:
         return [s.choice.message for s in self.steps if isinstance(s.choice, Deliver) and s.choice.to == node]
 
-    def decided(self, node: str) -> list[Any]:
-        return [each.value for each in self.world.decisions if each.node == node]
-
     def note(self, event: str) -> int:
         """Tell what has just happened, in the problem's `table` and in the run's narration. Returns its number."""
         self.events.append(event)
@@ -64,7 +61,7 @@ class Run(Stage):
 
     @property
     def table(self) -> Table:
-        return [(tr("Step"), tr("What happens")), *enumerate(self.events, 1)]
+        return [(tr("Step no."), tr("What happens")), *enumerate(self.events, 1)]
 
     def skip_to_here(self) -> None:
         """Show all steps so far as one round, because the problem gives only the state that they lead to."""

@@ -73,10 +73,8 @@ def possible_logs(dice: Random) -> Problem:
     gap = dice.choice(whole[:-1])
     logs = [*(whole[: end + 1] for end in range(len(whole))), [zxid for zxid in whole if zxid != gap]]
     given = tr("Five ZAB servers crash in epoch 1. Any three restart, elect a leader, and begin epoch 2.")
-    reason = tr(
-        "The epoch begins with the whole log of the most advanced of the three. For example: {found}.",
-        found=listed((f"{up} → [{log}]" for log, up in sorted(found.items())), "; "),
-    )
+    shown = listed((f"{up} → [{log}]" for log, up in sorted(found.items())), "; ")
+    reason = tr("The epoch begins with the longest log of the three, all of it. For example: {found}.", found=shown)
     claims = {f"[{log}]": log in found for log in map(" ".join, logs)}
     table = [(tr("Server"), tr("Last zxid")), *ends.items()]
     return Problem(run, given, table, tr("With which logs can epoch 2 begin?"), reason, *ticked(claims))
@@ -109,9 +107,7 @@ def stale_read(dice: Random) -> Problem:
             run.do(f"submit n1 ReadRequest(1, {number}, Total)")
         seen.add(run["n1"].replica)
         run.do(*run.arrivals(to="n1"))
-    given = tr(
-        "A counter is 0. Client A uses the follower n1, and B the leader, which stays. The calls do not overlap."
-    )
+    given = tr("A counter is 0. Client A uses the follower n1, and B the leader. Nothing fails; no calls overlap.")
     reason = tr("n1 may lag, but not behind what A has read, written or synced. That is {value}.", value=min(seen))
     question = tr("Now A reads. Which values can it get?")
     return Problem(run, given, run.table, question, reason, *ticked({str(t): t in seen for t in totals}))

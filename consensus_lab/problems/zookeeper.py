@@ -63,13 +63,11 @@ def which_succeed(dice: Random) -> Problem | None:
 
 def next_number(dice: Random) -> Problem:
     """Which number does the sequential node get?"""
-    run, sequential = (
-        Run("zookeeper", "clients=1, nodes=/a+/b"),
-        "Create('/{}/n-', mode=CreateMode.PERSISTENT_SEQUENTIAL)",
-    )
-    forms = [*dice.choices([sequential, "Create('/{}/x')", "Delete('/{}/x')"], (2, 2, 1), k=6)]
+    run = Run("zookeeper", "clients=1, nodes=/a+/b")
+    sequential = "Create('/{}/n-', mode=CreateMode.PERSISTENT_SEQUENTIAL)"
+    forms = dice.choices([sequential, "Create('/{}/x')", "Delete('/{}/x')"], (2, 2, 1), k=dice.randint(6, 8))
     requests = [*(form.format(dice.choice("aaab")) for form in forms), sequential.format("a")]
-    done = [number for number, each in enumerate(requests, 1) if _call(run, "c1", each) == "OK" and "ate('/a" in each]
+    done = [at for at, each in enumerate(requests, 1) if _call(run, "c1", each) == "OK" and "Create('/a" in each]
     given = tr("/a and /b have just been created. A client makes these calls, of which some may fail.")
     reason = tr("The number counts the children created under /a before. Steps: {steps}.", steps=listed(done[:-1]))
     question = tr("Which number does the last node get?")
@@ -180,9 +178,7 @@ def lost_connection(dice: Random, *, crash: bool = False) -> Problem | None:
         run.do(move := dice.choice([each for each in run.world.moves() if each.verb != "fire"]), sync=False)
         run.note(steps[move.verb, move.actor or ""])
     run.do(*(("crash zk", "recover zk") if crash else ("reset c1 -> zk",)), sync=False)
-    run.note(
-        tr("The server loses power, and all that is not forced. It restarts." if crash else "The connection breaks.")
-    )
+    run.note(tr("Power fails: unforced writes are lost. The server restarts." if crash else "The connection breaks."))
     run.wait(4)
     made = [node.path for node in run["zk"].view.nodes if node.path in paths]
     told = [each.value for each in run.received("c1") if getattr(each, "value", None) in paths]

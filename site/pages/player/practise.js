@@ -108,7 +108,7 @@
     }
     slider.oninput = () => go(0);
     const controls = make("div", "practise-row");
-    controls.append(button(lab.tr("Back"), () => go(-1)), button(lab.tr("Next"), () => go(1)), slider, place);
+    controls.append(button(lab.tr("Previous round"), () => go(-1)), button(lab.tr("Next round"), () => go(1)), slider, place);
     figure.append(controls, board, words);
     go(0);
   }
