@@ -128,9 +128,9 @@ def missing_read(dice: Random) -> Problem | None:
     run, calls = _history(dice)
     hidden = dice.choice([call for call in calls[:-1] if call.verb == "get"])
     tried = {v: [replace(c, answer=v) if c == hidden else c for c in calls] for v in (0, "red", "blue", "?")}
-    shown, orders = tried.pop("?"), {str(value or "nothing"): _order(each) for value, each in tried.items()}
+    (given, table), orders = _calls(tried.pop("?")), {str(v or "nothing"): _order(each) for v, each in tried.items()}
     found = listed((f"{value}: {listed(order)}" for value, order in orders.items() if order), "; ")
     reason = tr("Only these values have an order that keeps real time and explains every read. {found}.", found=found)
     question = tr("With which values in place of the question mark is the history linearizable?")
     allowed = ticked({value: bool(order) for value, order in orders.items()})
-    return Problem(run, *_calls(shown), question, reason, *allowed) if _order(calls) else None
+    return Problem(run, given, table, question, reason, *allowed) if _order(calls) else None

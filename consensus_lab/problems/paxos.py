@@ -35,7 +35,7 @@ def _ballots(dice: Random, values: list[str]) -> Run:
 def may_propose(dice: Random) -> Problem | None:
     """Which values may this proposer propose?"""
     run = _ballots(dice, values := dice.sample(VALUES, 4))
-    if len({vote.value for _, vote in ledger.votes(run.world)}) < 2:
+    if len({run[a].accepted.value for a in ACCEPTORS if run[a].accepted}) < 2:
         return None
     table = [(tr("Acceptor"), tr("Latest vote (ballot)")), *((a, _vote(run[a].accepted)) for a in ACCEPTORS)]
     run.skip_to_here()
