@@ -204,7 +204,7 @@ def test_the_output_of_a_rule_is_shown_with_its_step(capsys: pytest.CaptureFixtu
         assert re.search(r"^  It printed:\n     \d  coordinator: p\d says yes$", said, re.MULTILINE)
     assert capsys.readouterr().out == ""
     script(cast(1, coordinator=Printing), ALL_YES)
-    assert capsys.readouterr().out == "p1 says yes\n"
+    assert capsys.readouterr().out == "coordinator: p1 says yes\n"
 
 
 class Growing(Participant):

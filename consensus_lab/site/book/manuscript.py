@@ -23,6 +23,7 @@ ONLY_ON_SCREEN = (
     "#practise, #practise + p, .practise, figure.shell, .story-asks .story-summary, script, input[type=range]"
 )
 ANSWERS = "details.tip, details.write-first"
+CHAPTER = '<section class="md-typeset" id="{page}" style="page: {page}">{text}</section>'
 PANELS = 3
 
 
@@ -44,7 +45,7 @@ def manuscript(folder: Path, chapters: Sequence[Chapter], address: str) -> str:
             if moved := "".join(_take_answers(text, chapter)):
                 answers.append(f"<h2>{escape(title)}</h2>{moved}")
             heads.append(f"@page {chapter.page} {{@top-center {{content: {json.dumps(title, ensure_ascii=False)}}}}}")
-            texts.append(f'<section id="{chapter.page}" style="page: {chapter.page}">{text}</section>')
+            texts.append(CHAPTER.format(page=chapter.page, text=text))
     return Template(Path(__file__).with_suffix(".html").read_text(encoding="utf-8")).substitute(
         language=language(),
         styles="".join(map(str, page.select("link[rel=stylesheet]"))),
@@ -63,11 +64,12 @@ def strip(name: str) -> str:
     """The decisive rounds of a story side by side: its question, the answer, and others that have narration."""
     deck = deck_of(performed(name))
     cover = cover_of(deck)
-    narrated = sorted(filter(deck.narration, range(deck.last + 1)), key=lambda at: (not at, abs(at - cover.shown)))
-    wanted = dict.fromkeys((cover.shown, cover.asked, deck.decisive, *narrated, deck.last, deck.last // 2))
-    panels = []
-    for slide in map(deck.slide, sorted([at for at in wanted if at is not None][:PANELS])):
-        words = escape(cover.narration if slide.at == cover.shown else slide.narration)
+    narrated = sorted(filter(deck.narration, range(1, deck.last + 1)), key=lambda at: abs(at - cover.shown))
+    wanted = dict.fromkeys((cover.shown, cover.asked, deck.decisive, *narrated, deck.last, deck.last // 2, 0))
+    rounds, panels = sorted([at for at in wanted if at is not None][:PANELS]), []
+    is_told = any(at in narrated and at != cover.shown and deck.narration(at) in cover.narration for at in rounds)
+    for slide in map(deck.slide, rounds):
+        words = escape(cover.narration if slide.at == cover.shown and not is_told else slide.narration)
         asks = escape(slide.question.question) if slide.question and slide.at == cover.asked else ""
         caption = f"<b>{tr('Round {number}', number=slide.at)}</b> {escape(slide.sentence)} {words} <em>{asks}</em>"
         panels.append(f"<div>{svg(slide, NARROW)}<p>{caption}</p></div>")

@@ -22,7 +22,7 @@ BROWSERS = (
     *("google-chrome", "chromium", "chromium-browser", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),
     "C:/Program Files (x86)/Microsoft/Edge/Application/msedge.exe",
 )
-FLAGS = ("--headless", "--disable-background-networking", "--no-pdf-header-footer", "--generate-pdf-document-outline")
+FLAGS = ("--headless", "--disable-background-networking", "--no-pdf-header-footer", "--font-render-hinting=none")
 BOOK, PLACE = "book.pdf", "<!-- book -->"
 
 
@@ -56,19 +56,21 @@ def _print_with_numbers(html: str, book: Path) -> None:
     """
     from pypdf import PdfReader
 
-    _print(html, book)
+    _print(html, book, "--disable-pdf-tagging")
     draft = PdfReader(book)
     pages = {name: draft.get_destination_page_number(place) or 0 for name, place in draft.named_destinations.items()}
-    _print(re.sub(r'data-page-of="([^"]+)"[^>]*>', lambda link: f"{link[0]}{pages['/' + link[1]] + 1}", html), book)
+    html = re.sub(r'data-page-of="([^"]+)"[^>]*>', lambda link: f"{link[0]}{pages['/' + link[1]] + 1}", html)
+    _print(html, book, "--generate-pdf-document-outline")
 
 
-def _print(html: str, book: Path) -> None:
+def _print(html: str, book: Path, flag: str) -> None:
     page = book.with_suffix(".html").absolute()
     page.write_text(html, encoding="utf-8")
     book.unlink(missing_ok=True)
     as_root = ["--no-sandbox"] if hasattr(os, "geteuid") and os.geteuid() == 0 else []  # else it refuses to start
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
-        command = [printer(), *FLAGS, *as_root, f"--user-data-dir={profile}", f"--print-to-pdf={book}", page.as_uri()]
+        command = [printer(), *FLAGS, flag, *as_root, f"--user-data-dir={profile}"]
+        command += [f"--print-to-pdf={book}", page.as_uri()]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False)
     page.unlink()
     if not book.exists():

@@ -1,0 +1,53 @@
+"""The book: contents with true page numbers, figures as strips, and the answers at the end."""
+
+import re
+import shutil
+import unicodedata
+
+import pytest
+from bs4 import BeautifulSoup
+from pypdf import PdfReader
+
+from consensus_lab.site.book import printing
+from consensus_lab.site.book.manuscript import manuscript, strip
+from consensus_lab.site.build import build
+from consensus_lab.site.chapters import chapters
+from consensus_lab.site.errors import BuildFailed
+from tests.conftest import needs
+
+
+def test_a_strip_shows_the_question_and_a_later_round():
+    panels = BeautifulSoup(strip("voting/ballots"), "html.parser").select(".strip > div")
+    assert len({str(panel.svg) for panel in panels}) == 3
+    assert [panel.em.text.endswith("?") for panel in panels].index(True) < 2
+
+
+def test_without_a_browser_the_build_says_so_at_once(tmp_path, monkeypatch):
+    monkeypatch.setattr(printing, "BROWSERS", ())
+    with pytest.raises(BuildFailed, match="Chrome or Chromium"):
+        build(tmp_path, book=True)
+
+
+@pytest.mark.long
+def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
+    chosen = [chapter for chapter in chapters() if chapter.page in ("tree", "sessions")]
+    book = BeautifulSoup(manuscript(site, chosen, "https://example.org/course/"), "html.parser")
+    assert not book.select("trace-player, details.tip, details.write-first, button")
+    assert "def next_version" in book.select_one("#answers").text
+    assert "def next_version" not in book.select_one("#tree").text
+    links = {link["href"] for link in book.select("a[href]:not([href^=http])")}
+    assert "#sessions" in links
+    assert links <= {f"#{element['id']}" for element in book.select("[id]")}
+
+
+@pytest.mark.long
+def test_both_books_are_printed_with_true_page_numbers(site, tmp_path):
+    needs("chromium")
+    copy = shutil.copytree(site, tmp_path / "course", ignore=shutil.ignore_patterns("*.js", "*.json", "*.wasm"))
+    printing.add_books(copy, only=["consistency"])
+    for folder in (copy, copy / "zh"):
+        assert 'href="book.pdf"' in (folder / "index.html").read_text("utf-8")
+        pages = [unicodedata.normalize("NFKC", page.extract_text()) for page in PdfReader(folder / "book.pdf").pages]
+        chapter, first, answers, footer = map(int, re.findall(r"\d+", pages[1]))
+        assert (first, footer) == (3, 2)
+        assert [number for number, page in enumerate(pages, 1) if f"A{chapter}.1" in page][1:] == [answers]
