@@ -16,6 +16,7 @@ from html import escape
 from pathlib import Path
 from string import Template
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
@@ -32,9 +33,11 @@ def class_page(sweep: Sweep, handed_in: Submissions, runs: Path) -> str:
     exercises: dict[tuple[str, int, str], Group] = defaultdict(list)
     failures: dict[tuple[str, int, str], Group] = defaultdict(list)
     for row in sorted(sweep.tally.rows, key=lambda row: row["student"]):
+        broken: set[str] = set()  # one bug of a project fails all later stages, too
         for result in row["exercises"]:
             exercises[row["lesson"], result["number"], result["title"]].append((row, result))
-            if result["status"] == "fail":
+            if result["status"] == "fail" and result["promise"] not in broken:
+                broken |= {result["promise"]} if find_lesson(row["lesson"]).is_project else set()
                 failures[row["lesson"], result["number"], result["promise"]].append((row, result))
     frequent = sorted(failures.values(), key=len, reverse=True)[:MOST_FAILURES]
     copies = [copy | {"student": str(n)} for n, group in enumerate(frequent, 1) if (copy := _example(group, handed_in))]

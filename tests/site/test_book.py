@@ -48,6 +48,6 @@ def test_both_books_are_printed_with_true_page_numbers(site, tmp_path):
     for folder in (copy, copy / "zh"):
         assert 'href="book.pdf"' in (folder / "index.html").read_text("utf-8")
         pages = [unicodedata.normalize("NFKC", page.extract_text()) for page in PdfReader(folder / "book.pdf").pages]
-        chapter, first, answers, footer = map(int, re.findall(r"\d+", pages[1]))
+        footer, chapter, first, answers = map(int, re.findall(r"\d+", pages[1]))
         assert (first, footer) == (3, 2)
         assert [number for number, page in enumerate(pages, 1) if f"A{chapter}.1" in page][1:] == [answers]
