@@ -1,14 +1,12 @@
 """Problems on ZooKeeper. The real server and the real client carry out each request."""
 
 from random import Random
-from typing import Any
 
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.problem import Problem, Run, listed, step_name, ticked
 from consensus_lab.zookeeper.client import ZooKeeper, enter
 from consensus_lab.zookeeper.recipes.locks import ReadLock, WriteLock
-from consensus_lab.zookeeper.simulation.board.reading import server_of
 from consensus_lab.zookeeper.simulation.board.watches import NAMES
 from consensus_lab.zookeeper.simulation.messages import Event, Refused
 from consensus_lab.zookeeper.simulation.wire import frame_of_request
@@ -84,11 +82,12 @@ def session_expiry(dice: Random, *, buckets: bool = False) -> Problem | None:
     for fault in [dice.choice(list(said)), *(restart if not buckets and dice.random() < 0.5 else ())]:
         run.do(fault)
         run.wait(3)
-    run.wait(13)
+    while ("c1", True) in run["zk"].view.sessions:
+        run.run(steps=1)
+        run.lines.append("run 1")
     said |= restart | {"deliver c1 -> zk Ping": tr("The server gets a ping from c1.")}
-    steps: list[tuple[float, Any]] = [(step.now * 10 // MICROSECOND / 10, step) for step in run.steps]
+    steps = [(step.now * 10 // MICROSECOND / 10, step) for step in run.steps]
     rows = [(at, event) for at, step in steps for choice, event in said.items() if str(step.choice).startswith(choice)]
-    end = next(at for at, step in steps if ("c1", False) in server_of(step.world).sessions)
     if len(dict(rows)) < len(rows) or (buckets and rows[-2][0] % 2 == 0):  # the order of two events would be unclear
         return None
     given = tr("The session of c1 has a timeout of 10 s. Do not round to the server's ticks.")
@@ -97,7 +96,7 @@ def session_expiry(dice: Random, *, buckets: bool = False) -> Problem | None:
         given = tr("The session of c1 has a timeout of 10 s. The server has a bucket for each tick: 2 s, 4 s, 6 s …")
         reason = tr("The deadline is 10 s after the last ping, and is rounded up to the next tick.")
     table = [(tr("Time in s"), tr("What happens")), *rows]
-    return Problem(run, given, table, tr("At which second does the session expire?"), reason, [f"{end:g}"])
+    return Problem(run, given, table, tr("At which second does the session expire?"), reason, [f"{steps[-1][0]:g}"])
 
 
 def expiry_bucket(dice: Random) -> Problem | None:
