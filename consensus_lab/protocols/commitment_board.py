@@ -26,6 +26,9 @@ def board(view: View, promise: type = Prepared) -> Board:
         for me, process in processes.items()
     }
     columns = {key: Column(Chip(head, "grey")) for key, head in enumerate((tr("vote"), tr("data"), tr("outcome")))}
+    if not all(getattr(process, "takes_votes", True) for process in processes.values()):
+        del columns[VOTE]
+        cells = {place: chip for place, chip in cells.items() if place[1] != VOTE}
     return Board(badges, Grid(rows, columns, cells, blocked_in=OUTCOME), _on_disk(view, processes, rows))
 
 
@@ -149,6 +152,8 @@ def _of_timers(step: Arrival, m: Any) -> Iterator[Fact]:
             yield step.fact("{who} is missing an acknowledgement, and sends the decision again.")
         case m.RequestOverdue():
             yield step.fact("{who} {who:has|have} waited too long to be asked.")
+        case m.DecisionOverdue() if step.effects and step.new.state.name in ("COMMIT", "ABORT"):
+            yield step.fact("{who} {who:has|have} waited too long for the decision.")
         case m.DecisionOverdue() if step.effects:
             yield step.fact("{who} {who:has|have} waited too long, and {who:asks|ask} for the decision.")
 

@@ -1,0 +1,1 @@
+"""The dials of the chapters on two- and three-phase commit."""

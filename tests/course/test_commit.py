@@ -1,0 +1,45 @@
+"""What the chapters on two- and three-phase commit say of their sliders and wrong attempts is true of the runs."""
+
+import pytest
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.site.dials.commit import crash_in_two_phases, crash_or_partition
+
+
+def moments_with(word, dial, **position):
+    moments = dial.controls[0].values
+    return [moments[each] for each in moments if dial.show(moment=each, **position).sentence.startswith(word)]
+
+
+@pytest.mark.long
+def test_every_rule_in_doubt_blocks_or_splits():
+    dial = crash_in_two_phases.dial()
+    found = {
+        name: [len(moments_with(word, dial, rule=rule)) for word in ("Blocked", "Split")]
+        for rule, name in dial.controls[1].values.items()
+    }
+    assert found == {"it waits": [4, 0], "it aborts": [0, 2], "it commits": [0, 1], "it asks its peer": [2, 0]}
+
+
+@pytest.mark.long
+def test_a_backup_copes_with_every_crash_but_not_with_a_partition():
+    dial = crash_or_partition.dial()
+    crash, cut = dial.controls[1].values
+    assert len(moments_with("p1 and p2", dial, fault=crash, rule="termination")) == len(dial.controls[0].values)
+    assert moments_with("Split", dial, fault=cut, rule="termination") == ["writing PreCommit"]
+    assert moments_with("Split", dial, fault=crash, rule="skeen") == ["PreCommit to p1"]
+
+
+def last_slide(story):
+    deck = deck_of(load_scenario(f"two-phase-commit/{story}").perform())
+    return deck.slide(deck.last)
+
+
+def test_the_board_shows_no_votes_where_nobody_was_asked():
+    cells = last_slide("one-phase").scene.board.body.cells
+    assert {chip.text for chip in cells.values()} == {"free", "commit", "abort"}
+
+
+def test_a_participant_that_gives_up_is_not_said_to_ask():
+    assert "asks" not in last_slide("aborts-alone").sentence
