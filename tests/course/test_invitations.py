@@ -17,6 +17,7 @@ INVITES = re.compile(
 )
 MANUALS = {
     "index",
+    "getting-started",
     "teaching",
     "screen",
     "playground",

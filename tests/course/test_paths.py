@@ -1,5 +1,6 @@
 """Whoever follows "Next" meets every chapter, then its lesson, and nothing that needs what was not yet taught."""
 
+import json
 import re
 from functools import cache
 
@@ -7,12 +8,15 @@ import pytest
 import yaml
 
 from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.build import SOURCES
+from consensus_lab.site.chapters import PATHS, chapters, map_entries
 from consensus_lab.site.front_matter import metadata_of
 from consensus_lab.site.generators import pages_in
 from consensus_lab.site.handouts import handout_pages, number_of, with_menu
 from consensus_lab.site.page_frame import lessons_of
 
+AFTER_BOTH = "lesson-own-zookeeper"
 PROTOCOLS = {"two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "election", "zab"}
 
 
@@ -41,22 +45,38 @@ def test_a_chapter_is_followed_by_its_lessons():
     assert {f"lesson-{lesson.short}" for lesson in lessons() if not lesson.is_project} == followed
 
 
-def test_the_path_of_users_needs_no_protocol_and_nothing_that_comes_later():
-    pages = tab("Use ZooKeeper")
-    for place, page in enumerate(pages):
-        assert set(fronts()[page].get("before", ())) <= {*pages[:place], "distribution"}, page
-    assert not PROTOCOLS & set(pages)
+@pytest.mark.parametrize("path", PATHS)
+def test_a_page_needs_only_what_comes_before_it_on_its_own_path(path):
+    pages = [page for page in tab(path) if page != AFTER_BOTH]
+    lacking = {page: set(fronts()[page].get("before", ())) - set(pages[:place]) for place, page in enumerate(pages)}
+    assert {page: needs for page, needs in lacking.items() if needs} == {}
+    assert [page for page in pages if "footer" in fronts()[page].get("hide", ())] == [], "the footer has Next"
 
 
-def test_builders_learn_what_zookeeper_is_for_before_its_protocol():
-    pages = tab("Build consensus")
-    last = fronts()[pages[pages.index("election") - 1]]
-    assert (list(last["onward"]), last["hide"]) == (["what-zookeeper-is-for"], ["footer"])
-    assert set(fronts()["what-zookeeper-is-for"]["onward"]) == {"tree", "election"}
+def test_the_path_of_users_has_no_protocol_and_the_project_that_needs_both_paths_comes_last():
+    assert not PROTOCOLS & set(tab("Use ZooKeeper"))
+    assert course()[-1] == AFTER_BOTH
 
 
-def test_the_first_page_gives_the_time_of_the_whole_course():
-    assert abs(sum(fronts()[page]["minutes"] for page in course()) - fronts()["index"]["minutes"]) <= 120
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_the_numbers_in_the_menu_are_those_of_the_chapters_and_never_jump(language):
+    with speaking(language):
+        menu = with_menu((SOURCES / "mkdocs.yml").read_text("utf-8"))
+    lines = [(json.loads(title), page) for title, page in re.findall(r'- (".+"): ([\w-]+)\.md', menu)]
+    shown = [(int(number), page) for title, page in lines if page in course() for number in re.findall(r"\d+", title)]
+    wanted = [page for page in course() if not page.startswith("lesson-") and page != "using-zookeeper"]
+    assert shown == list(enumerate(wanted, 1)) == [(each.number, each.page) for each in chapters()]
+
+
+def test_every_chapter_has_its_question_and_its_emblem_on_the_map():
+    given = {page: set(entry) for page, entry in map_entries().items()}
+    assert given == {each.page: {"en", "zh", "emblem"} for each in chapters()}
+
+
+@pytest.mark.parametrize("folder", ["pages", "zh"])
+def test_getting_started_gives_the_time_of_the_whole_course(folder):
+    hours = re.search(r"(\d+) (?:hours|小时)", (SOURCES / folder / "getting-started.md").read_text("utf-8"))
+    assert abs(sum(fronts()[page]["minutes"] for page in course()) - 60 * int(hours[1])) <= 120
 
 
 @pytest.mark.parametrize("folder", ["pages", "zh"])

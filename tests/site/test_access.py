@@ -17,7 +17,7 @@ from tests.site.conftest import look
 
 pytestmark = pytest.mark.long
 
-FAILED_ONCE = ("what-zookeeper-is-for.html",)  # the two paths of the course part here, with a button for each
+ALWAYS = ("index.html",)  # it has the colours of both paths
 SETTLE = """
     const done = arguments[arguments.length - 1], style = document.createElement("style");
     style.textContent = ".md-content__inner > * { content-visibility: visible !important; }";
@@ -76,7 +76,7 @@ def anew(browser) -> Iterator[None]:
 def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="reduce")
     found = {}
-    for page in (*FAILED_ONCE, *visits()[width, scheme][:: amount(10, soak=1)]):  # CI looks at every tenth
+    for page in (*ALWAYS, *visits()[width, scheme][:: amount(10, soak=1)]):  # CI looks at every tenth
         browser.get(address + page)
         body = browser.find_element(By.TAG_NAME, "body")
         assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme], page

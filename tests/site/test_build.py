@@ -91,10 +91,10 @@ def understand(command: click.Command, arguments: list[str]) -> None:
     command.make_context("consensus-lab", arguments)
 
 
-def test_the_first_page_leads_to_every_other():
-    first = (SOURCES / "pages" / "index.md").read_text("utf-8")
+def test_the_first_page_leads_to_every_other(site):
+    first = (site / "index.html").read_text("utf-8").replace(".html", ".md")
     others = {page.name for page in (SOURCES / "pages").glob("*.md")} - {"index.md"}
-    assert others <= set(re.findall(r"\]\(([\w-]+\.md)\)", first))
+    assert others <= set(re.findall(r'href="([\w-]+\.md)"', first))
 
 
 def test_every_command_has_its_help_in_the_reference(site):
@@ -113,7 +113,7 @@ EXERCISES = {"en": "</a>, has these exercises:", "zh": "</a>有这些练习："}
 def test_every_page_says_what_it_is_for_and_leads_on(site, language):
     """Goals, time, a summary, a box to tick, the pages before and after it, and the exercises of a lesson."""
     pages = {page.stem: page.read_text("utf-8") for page in (site / language.replace("en", "")).glob("*.html")}
-    del pages["404"], pages["playground"]  # nobody works through these
+    del pages["404"], pages["index"], pages["playground"]  # nobody works through these
     assert len(pages) > 30
     for name, text in pages.items():
         wanted = [*FRAME[language], f'data-page="{name}"']

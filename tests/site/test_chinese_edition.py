@@ -3,12 +3,10 @@
 import re
 
 import pytest
-import yaml
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import WebDriverWait
 
-from consensus_lab.site.build import SOURCES
 from tests.patience import PATIENCE
 from tests.site.player import Player
 
@@ -48,34 +46,3 @@ def test_the_search_finds_a_chinese_word_inside_a_sentence(browser, address):
     browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("悬而未决")
     found = ".md-search-result__item a[href*='two-phase-commit.html']"
     WebDriverWait(browser, PATIENCE).until(lambda browser: browser.find_elements(By.CSS_SELECTOR, found))
-
-
-FIRST_RESULT = """
-const [term, done] = arguments;
-const input = document.querySelector("input.md-search__input");
-const list = document.querySelector(".md-search-result__list");
-const meta = document.querySelector(".md-search-result__meta");
-const type = (text) => { input.value = text; input.dispatchEvent(new KeyboardEvent("keyup", {bubbles: true})); };
-const until = (holds, then) => (holds() ? then() : setTimeout(until, 2, holds, then));
-type("");
-until(() => !list.querySelector("a"), () => {
-  const empty = meta.textContent;
-  type(term);
-  until(() => meta.textContent !== empty, () => setTimeout(() => done(list.querySelector("a")?.pathname ?? "")));
-});
-"""
-"""Empties the search box, types a term, and gives the page of the first result."""
-
-
-def test_a_search_for_a_term_finds_its_chapter_first(browser, address, amount):
-    chapters = yaml.safe_load((SOURCES / "search.zh.yml").read_text("utf-8"))
-    wanted = {term: name for name, terms in chapters.items() for term in terms}
-    assert len(wanted) >= 60
-    assert [
-        term for term, name in wanted.items() if term not in (SOURCES / "zh" / f"{name}.md").read_text("utf-8")
-    ] == []
-    browser.get(f"{address}zh/index.html")
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("共识")
-    WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, ".md-search-result__item"))
-    first = {term: browser.execute_async_script(FIRST_RESULT, term) for term in [*wanted][:: amount(4, soak=1)]}
-    assert first == {term: f"/course/zh/{wanted[term]}.html" for term in first}

@@ -92,5 +92,5 @@ def shape(front: re.Match[str] | None) -> dict[str, object]:
     return {key: len(value) if key in COUNTED else value for key, value in told.items() if key in KEPT}
 
 
-COUNTED = ("goals", "summary", "onward")
+COUNTED = ("goals", "summary")
 KEPT = ("minutes", "before", "lesson", "hide", *COUNTED)

@@ -1,4 +1,4 @@
-"""The first screen of the home page: a cluster to break, one sentence, and a button to begin."""
+"""The home page: a cluster to break, a button to begin, and the map of the course with the reader's progress."""
 
 import pytest
 from selenium.webdriver.common.by import By
@@ -30,7 +30,7 @@ def click(browser, selector: str) -> str:
 
 
 @pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
-def test_the_first_screen_has_the_whole_cluster_and_the_button_to_begin(browser, address, page, width, height):
+def test_the_first_screen_of_three_has_the_cluster_and_the_button_to_begin(browser, address, page, width, height):
     opened(browser, f"{address}{page}index.html", width=width, height=height)
     click(browser, "[data-node=n3]")
     for selector in (".home-cluster", ".home .md-button"):
@@ -38,6 +38,9 @@ def test_the_first_screen_has_the_whole_cluster_and_the_button_to_begin(browser,
         assert box["x"] + box["width"] <= width
         assert box["y"] + box["height"] <= height
     assert browser.find_element(By.CSS_SELECTOR, "[data-node=n3]").get_attribute("data-status") == "down"
+    whole = browser.find_element(By.TAG_NAME, "html")
+    assert whole.get_property("scrollHeight") <= 3 * height
+    assert whole.get_property("scrollWidth") <= width
 
 
 def test_the_first_clicks_need_no_python_so_they_work_in_a_file(browser, site):
@@ -55,3 +58,27 @@ def test_the_page_is_light(browser, address):
     opened(browser, address + "index.html")
     assert sum(entry["decodedBodySize"] for entry in browser.execute_script(LOADED)) < 1_000_000
     assert not browser.execute_script("return ConsensusLab.python.life")
+
+
+def test_the_map_shows_what_is_done_and_where_to_go_on(browser, address):
+    opened(browser, address + "index.html")
+    browser.execute_script("ConsensusLab.course.tick(['distribution', 'lesson-ping', 'paxos'])")
+    opened(browser, address + "index.html")
+    done = [link.get_dom_attribute("href") for link in browser.find_elements(By.CSS_SELECTOR, ".map .course-ticked")]
+    lines = [line.text for line in browser.find_elements(By.CSS_SELECTOR, ".map-progress")]
+    onward = browser.find_element(By.CSS_SELECTOR, ".map-progress a").get_attribute("href")
+    browser.execute_script("ConsensusLab.course.tick([])")
+    assert done == ["distribution.html", "lesson-ping.html", "paxos.html"]
+    assert lines == ["2 of 12 chapters done Go on with chapter 2", "0 of 14 chapters done Begin with chapter 13"]
+    assert onward == address + "time-and-order.html"
+
+
+@pytest.mark.parametrize("folder", ["", "zh/"])
+def test_an_old_link_to_the_home_page_arrives_at_its_section(browser, address, site, folder):
+    home = (site / folder / "index.html").read_text("utf-8")
+    kept = "learn-consensus-by-running-it start the-pages the-course build-consensus use-zookeeper projects"
+    moved = "more install extras macos-and-windows browsers how-to-read-a-figure take-a-figure-over in-short"
+    assert [anchor for anchor in f"{kept} {moved}".split() if f'id="{anchor}"' not in home] == []
+    browser.get(f"{address}{folder}index.html#how-to-read-a-figure")
+    WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, "[data-marks] li svg"))
+    assert browser.current_url == f"{address}{folder}getting-started.html#how-to-read-a-figure"

@@ -61,7 +61,7 @@ def test_no_page_shows_the_placeholder_when_the_address_is_known(tmp_path):
     repository.fill_in_address(tmp_path, ADDRESS)
     assert [page for page in tmp_path.rglob("*.md") if "YOUR-HOST" in page.read_text(encoding="utf-8")] == []
     for folder in ("pages", "zh"):
-        home = (tmp_path / "site" / folder / "index.md").read_text(encoding="utf-8")
+        home = (tmp_path / "site" / folder / "getting-started.md").read_text(encoding="utf-8")
         assert f'pipx install "consensus-lab @ git+{ADDRESS}"' in home
         assert "PyPI" in home
 
@@ -71,7 +71,7 @@ def test_a_teachers_lesson_is_on_the_map_after_the_projects(tmp_path, folder):
     shutil.copy(SOURCES / folder / "index.md", home := tmp_path / "index.md")
     add_to_map(home, [SimpleNamespace(short="my-vote", title="<b>Votes")])
     text = home.read_text(encoding="utf-8")
-    assert text.index("lesson-workers") < text.index('"lesson-my-vote.html">&lt;b&gt;') < text.index("(contrast.md)")
+    assert text.index("lesson-workers") < text.index('"lesson-my-vote.html">&lt;b&gt;') < text.index("home-more")
 
 
 @pytest.fixture

@@ -30,7 +30,7 @@ CUT_WORDS = r"""
 STEP = re.compile(r"\]\(([\w-]+)\.md\?step=(\d+)#story-([\w-]+)\)")
 
 
-@pytest.mark.parametrize("page", ["lesson-ping", "index", "paxos", "zookeeper", "scenario-files", "zh/lesson-ping"])
+@pytest.mark.parametrize("page", ["lesson-ping", "paxos", "zookeeper", "scenario-files", "zh/lesson-ping"])
 def test_a_table_on_a_phone_keeps_words_whole(browser, address, page):
     look(browser, width=390, height=844)
     browser.get(f"{address}{page}.html")

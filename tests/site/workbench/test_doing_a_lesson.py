@@ -98,7 +98,7 @@ def test_what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_pat
     student.visit()
     student.paste(solved)
     assert "finished" in student.run("all")
-    assert student.find(".work-onward").get_attribute("href").endswith("/transactions.html")
+    assert student.find(".work-onward").get_attribute("href").endswith("/time-and-order.html")
     points = student.read(".work-points")
     student.click(".work-download")
     zipped = student.downloaded(tmp_path / "folder", lambda: student.click(".work-folder"))

@@ -1,0 +1,45 @@
+"""A search for a term, in any of its spellings, finds the chapter that explains it first."""
+
+import pytest
+import yaml
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import WebDriverWait
+
+from consensus_lab.site.build import SOURCES
+from tests.patience import PATIENCE
+
+pytestmark = pytest.mark.long
+
+COMMITS = {"2PC": "two-phase-commit", "3pc": "three-phase-commit"}
+TYPED = {
+    "en": COMMITS | {"two phase commit": "two-phase-commit", "thundering herd": "locks", "paxos": "paxos"},
+    "zh": COMMITS | {"两阶段提交": "two-phase-commit", "惊群": "locks"},
+}
+FIRST_RESULT = """
+const [term, done] = arguments;
+const input = document.querySelector("input.md-search__input");
+const list = document.querySelector(".md-search-result__list");
+const meta = document.querySelector(".md-search-result__meta");
+const type = (text) => { input.value = text; input.dispatchEvent(new KeyboardEvent("keyup", {bubbles: true})); };
+const until = (holds, then) => (holds() ? then() : setTimeout(until, 2, holds, then));
+type("");
+until(() => !list.querySelector("a"), () => {
+  const empty = meta.textContent;
+  type(term);
+  until(() => meta.textContent !== empty, () => setTimeout(() => done(list.querySelector("a")?.pathname ?? "")));
+});
+"""
+"""Empties the search box, types a term, and gives the page of the first result."""
+
+
+@pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
+def test_a_search_for_a_term_finds_its_chapter_first(browser, address, amount, language, folder):
+    chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
+    listed = [(term, name) for name, terms in chapters.items() for term in terms]
+    assert len(dict(listed)) == len(listed) >= 100
+    wanted = dict(listed[:: amount(6, soak=1)]) | TYPED[language]
+    browser.get(f"{address}{folder}index.html")
+    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("ZAB")
+    WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, ".md-search-result__item"))
+    first = {term: browser.execute_async_script(FIRST_RESULT, term) for term in wanted}
+    assert {term: page for term, page in first.items() if page != f"/course/{folder}{wanted[term]}.html"} == {}
