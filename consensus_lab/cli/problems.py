@@ -59,7 +59,7 @@ def _files(kinds: list[Kind], count: int, seed: str, students: list[Student], qu
             progress.show("", done)
             who = " ".join(f"{student.name} {student.id or student.email}".split())
             stems[stem := "-".join(re.findall(r"[^\W_]+", who.casefold()))[:50] or "sheet"] += 1
-            stem += f"_{stems[stem]}" * (stems[stem] > 1)
+            who, stem = (f"{who} ({stems[stem]})", f"{stem}_{stems[stem]}") if stems[stem] > 1 else (who, stem)
             problems = sheet(kinds, count, f"{seed}/{stem}", seen)
             runs = {f"runs/{stem}-{number:02}.txt": problem for number, problem in enumerate(problems, 1)}
             handout = (tr("Problems"), tr("Name: {name}", name=who or "_" * 32), problems, list[str]())

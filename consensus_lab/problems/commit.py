@@ -37,7 +37,7 @@ def decide_alone(dice: Random) -> Problem:
     """May this participant decide alone?"""
     run, table = _interrupted(dice, "two-phase-commit", "presumed-nothing")
     given = tr("In two-phase commit the coordinator crashes, and all links fail. No further message arrives.")
-    reason = tr("Only one that has voted yes and has not heard the decision must wait: {states}.", states=_alone(run))
+    reason = tr("Only those in doubt (READY: voted yes, heard no decision) must wait: {states}.", states=_alone(run))
     question = tr("Which participants have decided already, or may decide alone?")
     decided = dict(run.world.decisions)
     return Problem(run, given, table, question, reason, *ticked({p: p in decided for p in PARTICIPANTS}))
@@ -56,7 +56,7 @@ def ask_the_peers(dice: Random) -> Problem | None:
     run.wait()
     given = tr("In two-phase commit the coordinator and {node} crash, and all messages under way are lost.", node=down)
     question = tr("{node} asks the other participants (cooperative termination). What does it do then?", node=node)
-    reason = tr("A peer tells the decision if it knows it, and aborts if it has not voted. Asked: {all}.", all=states)
+    reason = tr("A peer helps unless it is in doubt (READY). Before its vote (INIT) it aborts: {all}.", all=states)
     ends = {"COMMIT": tr("it commits"), "ABORT": tr("it aborts"), "READY": tr("it must go on waiting")}
     return Problem(run, given, table, question, reason, [ends[run[node].state.name]], list(ends.values()))
 
@@ -64,8 +64,8 @@ def ask_the_peers(dice: Random) -> Problem | None:
 def after_the_timeout(dice: Random) -> Problem | None:
     """What do the timeouts of three-phase commit decide?"""
     run, table = _interrupted(dice, "three-phase-commit", "skeen")
-    given = tr("In three-phase commit the coordinator crashes, and all links fail. There is no termination protocol.")
+    given = tr("In three-phase commit the coordinator crashes. On a timeout each participant decides alone.")
     reason = tr("A timeout commits only in PRECOMMIT, whatever the others do: {states}.", states=_alone(run))
     aborted = {node: run[node].state.name == "ABORT" for node in PARTICIPANTS}
-    problem = Problem(run, given, table, tr("Who has aborted when all timeouts are over?"), reason, *ticked(aborted))
+    problem = Problem(run, given, table, tr("No more messages arrive. Who ends up aborted?"), reason, *ticked(aborted))
     return None if all(aborted.values()) and dice.random() < 0.7 else problem

@@ -25,7 +25,7 @@ def _tags(tag: str, texts: Iterable[object]) -> str:
 def statement(problem: Problem) -> str:
     """The HTML of all that comes before the options."""
     rows = "".join(f"<tr>{_tags('td' if at else 'th', row)}</tr>" for at, row in enumerate(problem.table))
-    table = f"<table>{rows}</table>" if rows else ""
+    table = f'<table cellpadding="4">{rows}</table>' if rows else ""  # for Moodle, which does not get our styles
     return f"{_tags('p', [problem.given])}{table}<p>{_tags('strong', [problem.question])} {_how(problem)}</p>"
 
 

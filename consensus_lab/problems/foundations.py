@@ -27,7 +27,7 @@ def three_outcomes(dice: Random) -> Problem:
     booked, unknown = sorted(run["server"].booked), [s for s in seats if ("caller", Unknown(s)) in run.world.decisions]
     claims = {tr("{seat} is booked", seat=seat): seat in booked for seat in ("A1", "A2")}
     claims |= {tr("the call for {seat} ends as “unknown”", seat=seat): seat in unknown for seat in seats}
-    given = tr("A1 and A2 are free, and there is no seat A3. A caller asks once for each, with a timeout.")
+    given = tr("A server has the free seats A1 and A2, but no A3. A caller tries once to book each, with a timeout.")
     reason = tr("A timeout undoes nothing. Unknown: {late}. Booked: {done}.", late=listed(unknown), done=listed(booked))
     table = [(tr("Seat"), tr("What happens")), *seats.items()]
     return Problem(run, given, table, tr("What is true in the end?"), reason, *ticked(claims))
@@ -65,11 +65,10 @@ def who_waits(dice: Random) -> Problem:
         waits[step_name(len(run.events))] = arrival.sender in dict(run["store"].waiting)
         run.do(*run.arrivals("store"))
     waits[tr("none of them")] = not any(waits.values())
-    given = tr(
-        "A store with the accounts ann and bob uses locks for the level “{level}”. Statements of two transactions "
-        "reach it in this order. ReadAll reads all accounts, and a write to eve opens a new one.",
-        level=tr(level.replace("-", " ")),
-    )
+    said = "A store with the accounts ann and bob uses locks for the level “{level}”. Statements arrive in this order."
+    hints = {"ReadAll": tr("ReadAll reads all accounts."), "eve": tr("A write to eve opens a new account.")}
+    needed = [hint for word, hint in hints.items() if any(word in event for event in run.events)]
+    given = " ".join([tr(said, level=tr(level.replace("-", " "))), *needed])
     reason = tr(
         "A write locks its account until the commit. From read committed on, reads wait for that lock. From repeatable "
         "read on, a read locks what it finds against writes, and at serializable ReadAll locks new accounts, too."

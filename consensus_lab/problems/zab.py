@@ -48,7 +48,7 @@ def diff_trunc_snap(dice: Random) -> Problem | None:
     way = next(type(each).__name__ for each in run.received("n1") if isinstance(each, DIFF | TRUNC | SNAP))
     moved = {brief(each.txn.zxid) for each in run.received("n1") if isinstance(each, PROPOSAL)}
     moved |= {*before} - {*map(brief, run["n1"].log)} if way == "TRUNC" else set()
-    given = tr("n3 leads a new epoch. Its window has its last {count} entries, and it reads no disk.", count=window)
+    given = tr("n3 leads a new epoch. It can send only the last {count} entries, its window, as a DIFF.", count=window)
     question = tr("What does n1 get? For DIFF also tick the entries that are sent, for TRUNC those that are cut off.")
     reason = tr(
         "The window is {window}, and n1 ends with {zxid}. An entry of the window gets DIFF, a zxid after the window "

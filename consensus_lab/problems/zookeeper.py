@@ -40,7 +40,7 @@ def who_is_master(dice: Random) -> Problem | None:
             run.note(tr("{node} crashes for good.", node=owner))
         if owner:  # no sum of these times is near the timeout, so the moment of the last ping does not matter
             run.wait(seconds := dice.choice((1, 2, 12, 15)))
-            run.note(tr("{count} s pass.", count=seconds))
+            run.note(tr("Time passes: {count} s.", count=seconds))
         mode = dice.choice(("EPHEMERAL", "EPHEMERAL", "PERSISTENT"))
         results[len(run.events)] = _call(run, client, f"Create('/master', mode=CreateMode.{mode})")
         owner = client if results[len(run.events)] == "OK" else owner
@@ -68,7 +68,7 @@ def next_number(dice: Random) -> Problem:
     done = [at for at, each in enumerate(requests, 1) if _call(run, "c1", each) == "OK" and "Create('/a" in each]
     given = tr("/a and /b have just been created. A client makes these calls, of which some may fail.")
     reason = tr("The number counts the children created under /a before. Steps: {steps}.", steps=listed(done[:-1]))
-    question = tr("Which number does the last node get?")
+    question = tr("Which sequence number does the node of the last step get?")
     return Problem(run, given, run.table, question, reason, [str(int(run["c1"].answer[-10:]))])
 
 
@@ -91,10 +91,11 @@ def session_expiry(dice: Random, *, buckets: bool = False) -> Problem | None:
     if len(dict(rows)) < len(rows) or (buckets and rows[-2][0] % 2 == 0):  # the order of two events would be unclear
         return None
     given = tr("The session of c1 has a timeout of 10 s. Do not round to the server's ticks.")
-    reason = tr("The timeout runs from the last ping, or from the server's restart. The connection does not matter.")
+    since = rows[-1 if fault in restart else -2][0]
+    reason = tr("The timeout runs from the last ping or server restart, connected or not: {at} + 10.", at=since)
     if buckets:
         given = tr("The session of c1 has a timeout of 10 s. The server has a bucket for each tick: 2 s, 4 s, 6 s …")
-        reason = tr("The deadline is 10 s after the last ping, and is rounded up to the next tick.")
+        reason = tr("The last ping sets the deadline to {at} + 10, which is rounded up to the next tick.", at=since)
     table = [(tr("Time in s"), tr("What happens")), *rows]
     return Problem(run, given, table, tr("At which second does the session expire?"), reason, [f"{steps[-1][0]:g}"])
 
@@ -182,11 +183,11 @@ def lost_connection(dice: Random, *, crash: bool = False) -> Problem | None:
     made = [node.path for node in run["zk"].view.nodes if node.path in paths]
     told = [each.value for each in run.received("c1") if getattr(each, "value", None) in paths]
     claims = {tr("{path} exists", path=path): path in made for path in paths}
-    claims |= {tr("ConnectionLoss for {path}", path=path): path not in told for path in paths}
+    claims |= {tr("creating {path} gave ConnectionLoss", path=path): path not in told for path in paths}
     given = tr("A client has sent creates for /a, /b, /c and /d, in this order. A fault loses all messages under way.")
     said = "Reached the disk: {made}. Answered: {told}. Each other call fails, done or not, and is not sent again."
     reason = tr(said, made=listed(made), told=listed(told))
-    return Problem(run, given, run.table, tr("What is true after it has reconnected?"), reason, *ticked(claims))
+    return Problem(run, given, run.table, tr("What is true once the client is back?"), reason, *ticked(claims))
 
 
 def power_failure(dice: Random) -> Problem | None:
@@ -202,7 +203,7 @@ def frame_length(dice: Random) -> Problem:
     run = Run("zookeeper", f"clients=1, nodes={path}", board="bytes")
     _call(run, "c1", request := f"{verb}('{path}', {rest})")
     frame = frame_of_request(run.received("zk")[0])[1]
-    parts = listed((part.hex(" ") for part in (frame[:4], frame[4:8], frame[8:12], frame[12:])), " | ")
+    parts = f"4 + 8 + {4 + len(path)} + {len(tail := frame[16 + len(path) :])} ({tail.hex(' ')})"
     given = tr("A connected client sends {request}.", request=request)
-    reason = tr("The frame has the length, the xid, the type and the record: {parts}.", parts=parts)
+    reason = tr("Add the length field, the header, the path with its length, and the rest: {parts}.", parts=parts)
     return Problem(run, given, [], tr("How many bytes is the frame, with its length field?"), reason, [str(len(frame))])

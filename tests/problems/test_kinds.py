@@ -140,7 +140,7 @@ def who_is_master(given, rows):
         if "crashes" in event:
             silent = 0
         elif "pass" in event and silent is not None:
-            silent += int(event.split()[0])
+            silent += int(event.split()[-2])
         elif "Create" in event and (not node or ("EPHEMERAL" in node and (silent or 0) > 10)):
             node, silent = event, None
             found.add(f"step {number}")
@@ -152,3 +152,16 @@ def who_is_master(given, rows):
 def test_the_sheet_alone_leads_to_exactly_the_key(name, problems):
     for problem in problems:
         assert globals()[name.replace("-", "_")](problem.given, problem.table[1:]) == {*problem.right}, problem.asked
+
+
+@pytest.mark.parametrize("name", ["frame-length", "session-expiry", "expiry-bucket"])
+def test_the_sum_in_the_reason_leads_to_the_answer(name):
+    for problem in drawn(name, 1, 4):
+        total = sum(map(float, re.search(r"[\d.]+( \+ \d+)+", problem.reason)[0].split("+")))
+        assert float(*problem.right) == pytest.approx(total // 2 * 2 + 2 if name == "expiry-bucket" else total)
+
+
+def test_a_statement_is_explained_only_where_it_occurs():
+    for problem in drawn("who-waits", 1, 12):
+        for word in (" ReadAll", " eve"):
+            assert (word in problem.given) == (word in str(problem.table))

@@ -73,6 +73,7 @@ def test_each_student_has_a_sheet_that_a_latecomer_does_not_change():
     sheets = {name: text for name, text in first.items() if re.fullmatch(r"sheets/.*\.md", name)}
     assert len({text.partition("##")[2] for text in sheets.values()}) == first["sheets/all.html"].count("<h1>") == 4
     assert sheets.items() <= second.items()
+    assert len({text.partition("##")[0] for text in sheets.values()}) == 4, "namesakes must find their own keys"
     assert "&lt;b&gt;" in first["sheets/b-x.html"]
     assert r"\<b\>\*x\*" in sheets["sheets/b-x.md"]
 
@@ -80,6 +81,7 @@ def test_each_student_has_a_sheet_that_a_latecomer_does_not_change():
 def test_moodle_gives_points_for_the_answers_of_the_key():
     files = written("a", *FORMS)
     questions = ElementTree.fromstring(files["key/moodle.xml"])[1::2]
+    assert all("cellpadding" in each.findtext("questiontext/text") for each in questions)
     assert [each.get("type") for each in questions] == ["multichoice", "multichoice", "numerical", "shortanswer"]
     for question, key in zip(questions, re.findall(r"Answer: (.*)\*\*", files["key/sheet.md"]), strict=True):
         marks = {a.findtext("text").replace(" ", ""): float(a.get("fraction")) for a in question.iter("answer")}
