@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board.deck import deck_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Decided, Promise
@@ -68,3 +69,16 @@ def test_what_it_costs_to_tell_ten_learners(learning, english, chinese):
     count = sum(each.to.startswith("l") for each in delivered(stage.steps, Accepted | Decided))
     assert english.format(count) in PAGES[0]
     assert chinese.format(count) in PAGES[1]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("heading", "word"), [("## Fourth attempt", r"ballot|\b\d\b"), ("## The last rule", "promis|prepare|outbid")]
+)
+def test_no_figure_uses_an_idea_before_the_chapter_derives_it(heading, word):
+    stories = re.findall(r"<!-- trace: (\S+)", PAGES[0][: PAGES[0].index(heading)])
+    decks = [deck_of(load_scenario(story).perform()) for story in stories]
+    slides = [deck.slide(at) for deck in decks for at in range(deck.last + 1)]
+    texts = [text for s in slides for text in (s.sentence, s.narration, *(arrow.label for arrow in s.scene.arrows))]
+    assert texts
+    assert [text for text in texts if re.search(word, text, re.IGNORECASE)] == []

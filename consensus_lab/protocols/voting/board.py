@@ -12,7 +12,7 @@ from consensus_lab.language.sentences import counted, tr
 from consensus_lab.protocols.paxos.sentences import newly_chosen
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
 from consensus_lab.protocols.voting.invariants import acceptors, chosen
-from consensus_lab.protocols.voting.messages import Accept, Accepted, Overdue, Propose, Refused
+from consensus_lab.protocols.voting.messages import Accept, Accepted, Ask, Overdue, Propose, Refused, Report
 from consensus_lab.protocols.voting.proposer import Proposer
 
 
@@ -68,6 +68,12 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
                 yield step.fact("{who} {who:learns|learn} that {value} is chosen.", RESULT, value=value)
         case Accepted():
             yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
+        case Ask():
+            yield step.fact("{senders} {senders:asks|ask} {who} for a report.")
+        case Report(_, Accept(_, value)):
+            yield step.fact("{senders} {senders:reports|report} a vote for {value} to {who}.", value=value)
+        case Report():
+            yield step.fact("{senders} {senders:reports|report} no vote to {who}.")
         case Refused():
             yield step.fact("{who} {who:gets|get} a refusal from {senders}.")
         case Overdue():

@@ -5,11 +5,12 @@ from __future__ import annotations
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.voting.acceptors import Acceptor, AcceptsEvery, AcceptsHigher
+from consensus_lab.protocols.voting.asking import AsksFirst, Reports
 from consensus_lab.protocols.voting.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.voting.messages import Propose
 from consensus_lab.protocols.voting.proposer import Proposer
 
-VARIANTS = {"first": Acceptor, "every": AcceptsEvery, "higher": AcceptsHigher}
+VARIANTS = {"first": Acceptor, "every": AcceptsEvery, "higher": AcceptsHigher, "asking": Reports}
 VALUES = ("red", "blue", "green")
 
 
@@ -18,12 +19,13 @@ def cast(
 ) -> Cast:
     """Proposers p1 ... with the ballots 1 ..., and acceptors a1 ... that accept the first, every or a higher proposal.
 
-    `acceptor` replaces the library's class. Raises ValueError for numbers or words that are not allowed.
+    With `asking`, proposers ask first. `acceptor` replaces the library's class. Raises ValueError for bad values.
     """
     parameters = non_defaults(cast, locals())
     refuse_unless(variant in VARIANTS, f"variant must be one of {', '.join(VARIANTS)}, not {variant}")
     asking, voting = numbered("proposers", "p", proposers), numbered("acceptors", "a", acceptors)
-    processes: dict[str, Process] = {me: Proposer(ballot, frozenset(voting)) for ballot, me in enumerate(asking, 1)}
+    kind = AsksFirst if variant == "asking" else Proposer
+    processes: dict[str, Process] = {me: kind(ballot, frozenset(voting)) for ballot, me in enumerate(asking, 1)}
     processes |= {me: (acceptor or VARIANTS[variant])() for me in voting}
     requests = tuple((me, Propose(VALUES[number % len(VALUES)])) for number, me in enumerate(asking))
     return Cast("voting", processes, requests, INVARIANTS, parameters=parameters, eventually=EVENTUALLY)

@@ -16,9 +16,10 @@ class Propose:
 class Accept:
     """Proposer to acceptor: accept this proposal. As a record: the acceptor has accepted it.
 
-    Only an acceptor of the third kind compares ballots.
+    The first two kinds of acceptor know no ballots, so figures show a ballot only above its column, where it counts.
     """
 
+    key_fields = ("value",)
     ballot: int
     value: str
 
@@ -35,6 +36,22 @@ class Refused:
     """Acceptor to proposer: I will not accept your proposal."""
 
     proposal: Accept
+
+
+@message
+class Ask:
+    """Proposer to acceptor: what have you accepted?"""
+
+    ballot: int
+
+
+@message
+class Report:
+    """Acceptor to proposer: this is my latest vote."""
+
+    key_fields = ("vote",)
+    ballot: int  # of the question
+    vote: Accept | None
 
 
 @message

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, Process, upon
-from consensus_lab.protocols.voting.messages import Accept, Accepted, Overdue, Propose, Refused
+from consensus_lab.protocols.voting.messages import Accept, Accepted, Ask, Overdue, Propose, Refused
 
 ANSWER_WITHIN = 1.0
 """Seconds until it sends its proposal again."""
@@ -42,8 +42,8 @@ class Proposer(Process):
         self.ask(ctx)
 
     def ask(self, ctx: Context) -> None:
-        """Send the proposal, and wait for the answers."""
-        ctx.broadcast(self.silent, self.proposal)
+        """Send the proposal, or a question if there is none yet, and wait for the answers."""
+        ctx.broadcast(self.silent, self.proposal or Ask(self.ballot))
         ctx.set_timer(Overdue(), ANSWER_WITHIN)
 
     @upon(Accepted)

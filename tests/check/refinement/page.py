@@ -39,11 +39,11 @@ steps must be one of three things:
 - one or more actions of the specification;
 - one of the differences that are listed below.
 
-Tests check this for every step of every ZAB story in this course except `zab/reconfiguration`, because Zab.tla knows
-no change of members. They also check it for random runs with crashes and lost connections, and for every schedule in
+Tests check this for every step of every ZAB story in this course except `zab/reconfiguration`, because Zab.tla has
+no membership changes. They also check it for random runs with crashes and lost connections, and for every schedule in
 which three servers form an ensemble and serve a request. The tests also show that the check can fail. If any
 difference is removed from the list, some step has no explanation. And nearly every wrong variant of a rule takes a
-step that has none.
+step that cannot be explained.
 
 ## What each rule comes to
 
