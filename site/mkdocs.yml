@@ -159,6 +159,7 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - The public API: public-api.md
       - Measurements: measurements.md
       - Glossary: glossary.md
+      - Names in Apache's source: apache-names.md
       - Reading list: reading.md
   - Teaching:
       - For teachers: teaching.md
