@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 from functools import cache
 from html import escape
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.legend import marks
+from consensus_lab.board.sentences import joined
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.svg import NARROW, WIDE, picture, svg
 from consensus_lab.board.svg.export import export_deck
@@ -56,12 +57,38 @@ def _deck(name: str, _language: str) -> Deck:
     return deck_of(performed(name))
 
 
+class Cover(NamedTuple):
+    """What a reader sees who never clicks: the round of the question, if any, then round `shown` with these words."""
+
+    asked: int | None
+    shown: int
+    sentence: str
+    narration: str
+
+
+def cover_of(deck: Deck) -> Cover:
+    """The first narration after a question answers it.
+
+    The story's decisive round may come before the question, or so much later that its picture says the opposite: a
+    session that "lives on" has expired by then. So it is shown only if it completes the answer, as the very next round
+    or as the violation that follows from it. Both narrations are told then.
+    """
+    decisive = deck.decisive
+    if not deck.telling.polls:
+        return Cover(None, decisive, deck.sentence(decisive), deck.narration(decisive))
+    asked = deck.round_of(min(deck.telling.polls))
+    answered = next(filter(deck.narration, range(asked + 1, deck.last)), deck.last)
+    if decisive == answered + 1 or (decisive > answered and deck.scene(decisive).alarm):
+        return Cover(asked, decisive, "", joined([deck.narration(answered), deck.narration(decisive)]))
+    return Cover(asked, answered, deck.sentence(answered), deck.narration(answered))
+
+
 def figure(name: str, held: str = "") -> str:
     """A player of one scenario. While the field `held` of a node is set, its lane of steps is drawn as a band.
 
     The title is marked up as a heading so that the site's search lists it. It is none in the outline of the page.
     The page holds the title, the narration and links; the player loads the story itself when it comes into sight.
-    If the story asks a question, its title and summary may have the answer. So the player shows them only afterwards.
+    If the story asks a question, its summary may have the answer, so the player leaves that out.
     """
     performance = performed(name)
     if held and not any(held in process.facts() for process in performance.start.processes.values()):
@@ -70,19 +97,18 @@ def figure(name: str, held: str = "") -> str:
     file, asks = shared() + own, bool(performance.polls)
     title, summary = escape(translated(performance.scenario.title)), escape(translated(performance.scenario.summary))
     narration = [sentence for frame in story(name)["frames"] for sentence in frame["captions"]] + story(name)["closing"]
-    teaser = f'<span class="story-teaser" data-search-exclude>{tr("What happens next?")}</span>' * asks
     return "\n".join(
         (
             f'<figure class="story{" story-asks" * asks}" id="{anchor(name)}">',
-            f'<figcaption><h6 role="presentation" id="title-{name.rpartition("/")[2]}">{with_stop(title)}</h6> ',
-            f'{teaser}<span class="story-summary">{summary}</span></figcaption>',
+            f'<figcaption><h6 role="presentation" id="title-{name.rpartition("/")[2]}">{title}</h6> ',
+            f'<span class="story-summary">{summary}</span></figcaption>',
             f'<trace-player data-story="{name}" data-file="{file}.js" data-rounds="{own}.rounds.js" '
             f'data-held="{held}" data-search-exclude>',
             _poster(name, own),
             '<details class="story-text"><summary>' + tr("The story in words") + f"</summary><p>{summary}</p>",
             f"<ol>{''.join(f'<li>{escape(translated(sentence))}</li>' for sentence in narration)}</ol>",
-            f'<p><a href="{file}.txt">{tr("Every step, as text")}</a></p></details></trace-player>',
-            f'<div class="story-command">{tr("In a terminal:")} <code>consensus-lab play {name}</code></div>',
+            f'<p><a href="{file}.txt">{tr("Every step, as text")}</a></p>',
+            f"<p>{tr('In a terminal:')} <code>consensus-lab play {name}</code></p></details></trace-player>",
             "</figure>",
         )
     )
@@ -125,13 +151,15 @@ def with_stop(title: str) -> str:
 
 
 def _poster(name: str, file: str) -> str:
-    """The decisive round: for print, without JavaScript, and until the player runs."""
+    """The question, the decisive round and the answer: for print, without JavaScript, and until the player runs."""
     deck = _deck(name, language())
-    slide = deck.slide(deck.decisive)
-    return (
-        f'<div class="story-picture">{poster_picture(slide, file, tr("The board of the decisive round"))}'
-        f"<p><strong>{escape(slide.sentence)}</strong> {escape(slide.narration)}</p></div>"
-    )
+    asked, shown, sentence, narration = cover_of(deck)
+    drawn = poster_picture(deck.slide(shown), file, tr("The board of the decisive round"))
+    if asked is not None and (poll := deck.slide(asked).question):
+        answer = escape(tr("Answer: {answer}", answer=poll.answers[poll.right]))
+        question = f"<p>{escape(deck.narration(asked))} <strong>{escape(poll.question)}</strong></p>"
+        drawn = f'{question}{drawn}<p class="story-answer">{answer}</p>'
+    return f'<div class="story-picture">{drawn}<p><strong>{escape(sentence)}</strong> {escape(narration)}</p></div>'
 
 
 def poster_picture(slide: Slide, file: str, alt: str) -> str:
@@ -146,9 +174,10 @@ def poster_picture(slide: Slide, file: str, alt: str) -> str:
 def figure_files(name: str, held: str = "") -> dict[str, str]:
     """The files that a figure needs beside the page, by their paths. The steps are the same in all languages."""
     stem, deck = f"{FOLDER}/{file_stem(name)}", _deck(name, language())
-    poster = deck.slide(deck.decisive)
+    cover = cover_of(deck)
+    poster = deck.slide(cover.shown)
     files = {
-        f"{stem}.rounds.js": rounds_script(name, export_deck(deck)),
+        f"{stem}.rounds.js": rounds_script(name, export_deck(deck) | {"cover": cover._asdict()}),
         f"{stem}.svg": svg(poster, WIDE, standalone=True),
         f"{stem}.narrow.svg": svg(poster, NARROW, standalone=True),
     }

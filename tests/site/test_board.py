@@ -9,7 +9,7 @@ from selenium.webdriver.support.ui import Select, WebDriverWait
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.figures import performed
+from consensus_lab.site.figures import cover_of, performed
 from tests.patience import PATIENCE
 from tests.site.conftest import look
 from tests.site.player import Player
@@ -73,7 +73,7 @@ def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
 def test_a_figure_opens_with_its_decisive_round_and_then_goes_round_by_round(page):
     deck, player = deck_of(performed(COMMITS)), Player(page, "commits", "cover")
     assert (player.round, player.text(".tp-caption")) == (deck.decisive, performed(COMMITS).scenario.summary)
-    player.press("Start")
+    player.press("Replay")
     player.press("Previous round")
     assert player.round == 0
     for at in range(1, deck.last + 1):
@@ -145,7 +145,7 @@ def test_without_scripts_there_is_the_decisive_round_and_the_story_in_words(brow
         browser.get(address + "two-phase-commit.html#story-only-informed-lost")
         figure = browser.find_element(By.ID, "story-only-informed-lost")
         picture = figure.find_element(By.TAG_NAME, "img")
-        wanted = (story.scenario.title, deck.sentence(deck.decisive))  # they are laid out when they come into sight
+        wanted = (story.scenario.title, cover_of(deck).narration)  # they are laid out when they come into sight
         WebDriverWait(browser, PATIENCE).until(lambda _: all(text in figure.text for text in wanted))
         assert picture.is_displayed()
         assert picture.get_property("naturalWidth") > 0

@@ -157,7 +157,7 @@ def test_a_state_diagram_shows_every_state_and_every_message_that_was_seen():
 
 
 def test_an_excerpt_is_the_source():
-    shown = excerpt(NAME, "participant.Participant.prepare")
-    lines = inspect.getsource(participant.Participant.prepare).splitlines()
+    shown = excerpt(NAME, "coordinator.Coordinator.conclude")
+    lines = inspect.getsource(coordinator.Coordinator.conclude).splitlines()
     assert shown.splitlines()[1:-1] == [line.removeprefix("    ") for line in lines]
-    assert shown.startswith('```python title="consensus_lab/protocols/two_phase_commit/participant.py"')
+    assert shown.startswith('```python title="consensus_lab/protocols/two_phase_commit/coordinator.py"')

@@ -11,7 +11,7 @@ from selenium.webdriver.common.by import By
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg import svg
-from consensus_lab.site.figures import performed
+from consensus_lab.site.figures import cover_of, performed
 from tests.board.svg.reading import texts_of
 from tests.conftest import missing
 from tests.site.conftest import look
@@ -57,9 +57,9 @@ def test_on_paper_each_figure_has_its_title_and_its_decisive_round_on_one_page(b
     pages = [letters(page.extract_text()) for page in PdfReader(io.BytesIO(base64.b64decode(printed))).pages]
     for story in ("commits", "only-informed-lost"):
         deck = deck_of(performed(f"two-phase-commit/{story}"))
-        slide = deck.slide(deck.decisive)
+        slide = deck.slide(cover_of(deck).shown)
         drawn = [text.words for text in texts_of(ElementTree.fromstring(svg(slide)))]
-        wanted = [letters(text) for text in (slide.title, slide.sentence, *drawn)]
+        wanted = [letters(text) for text in (slide.title, cover_of(deck).narration, *drawn)]
         assert any(all(text in page for text in wanted) for page in pages), story
 
 

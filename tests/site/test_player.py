@@ -260,7 +260,7 @@ def test_every_control_and_picture_has_a_name_for_those_who_cannot_see_it(page):
     player.keys(Keys.ARROW_RIGHT)
     assert player.find(".tp-scrub").get_attribute("aria-valuetext") == "1 of 15: submit coordinator Begin(T1)"
     assert player.find(".tp-words").get_attribute("aria-live") == "polite"
-    player.find(".story-text summary").click()
+    player.find(".tp-read").click()
     assert NARRATION[max(NARRATION)][0] in player.text(".story-text ol")
 
 

@@ -64,7 +64,7 @@ def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
     assert "Not this time." in player.text(".tp-question")
     assert player.text(".tp-right") == "red"
     player.until(lambda: not hidden(player))
-    player.root.find_element(By.XPATH, ".//button[text()='Show it']").click()
+    player.root.find_element(By.XPATH, ".//button[text()='Show me']").click()
     assert (player.position, asked(player)) == (at + 1, False)
     player.press("Step back")
     assert not asked(player), "nobody is asked twice"
@@ -93,16 +93,15 @@ def test_on_the_board_nothing_in_sight_has_the_answer_until_the_reader_has_chose
     browser.get(address + "watches.html")
     player = Player(browser, "watch-fires-once", "cover")
     figure = player.root.find_element(By.XPATH, "..")
-    assert player.position <= after, "the cover shows nothing that comes later"
+    assert (player.position, poll.question in figure.text) == (after, True)
+    player.keys(Keys.HOME)
     while not asked(player):
-        assert [text for text in (story.title, story.summary, "invariant") if text in figure.text] == []
+        assert [text for text in (story.summary, "invariant") if text in figure.text] == []
         player.keys(Keys.ARROW_RIGHT)
-    assert (player.position, story.title in figure.text) == (after, False)
+    assert (player.position, story.title in figure.text) == (after, True)
     assert poll.question in player.text(".tp-question")
     height, at = figure.size["height"], player.round
     player.root.find_elements(By.CSS_SELECTOR, "button.tp-answer")[poll.right].click()
     assert ("Right." in player.text(".tp-question"), figure.size["height"]) == (True, height)
     player.find(".tp-go-on").click()
     assert (player.round, asked(player)) == (at + 1, False)
-    player.keys(Keys.END)
-    assert story.title in figure.text

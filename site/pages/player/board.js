@@ -21,7 +21,7 @@
 
     // `onward` says that the round before was in sight.
     show(onward) {
-      const { round, cover } = this.player, picture = this.rounds[round][this.size];
+      const { round } = this.player, picture = this.rounds[round][this.size];
       if (picture !== this.drawn || onward) {
         this.field.innerHTML = this.drawn = picture;
         const svg = this.field.firstElementChild;
@@ -34,8 +34,9 @@
       const share = Math.ceil(this.rounds.length / MOST_TICKS), here = Math.floor(round / share);
       this.strip.replaceChildren(...Array.from({ length: Math.ceil(this.rounds.length / share) }, (_, at) => {
         const broken = this.rounds.slice(at * share, Math.min((at + 1) * share, round + 1)).some((each) => each.alarm);
-        return lab.element("i", cover || at > here ? "" : `${at === here ? "tp-here" : "tp-past"}${broken ? " tp-broken" : ""}`);
+        return lab.element("i", at > here ? "" : `${at === here ? "tp-here" : "tp-past"}${broken ? " tp-broken" : ""}`);
       }));
+      this.strip.style.setProperty("--ticks", this.strip.children.length);
     }
 
     // The sentence of a round and its narration. A screen reader is told of a violated invariant, which others see.

@@ -1,13 +1,13 @@
 // <trace-player>: a story with its controls. Each keeps its own place, timer and keys.
 // It has two views of one moment: the board moves by rounds, and the diagram by steps. It opens with a cover: the
-// decisive round and the story's summary.
+// decisive round and the story's summary, or, if the story asks, its question and then the answer (see question.js).
 (function (lab) {
   "use strict";
 
   const SPEEDS = [["0.5", "½×"], ["1", "1×"], ["2", "2×"], ["4", "4×"], ["16", "16×"]];
   const STEP = 1000, PER_LETTER = 28; // milliseconds at normal speed: a new sentence gets time to be read
   const HELD = 200; // milliseconds after which a run that waits for the reader's choice looks again
-  const IDLE = 3; // after so many rounds of nothing but heartbeats and repeats, a run that plays waits for the reader
+  const IDLE = 4; // after so many rounds of nothing but heartbeats and repeats, a run that plays waits for the reader
   const NEAR = 30; // in a run that grows, room is kept for the words of so many places on each side
   const ICONS = {
     first: "M6 5h2.5v14H6zM19 5v14l-9-7z", back: "M17 5v14l-10-7z", play: "M7 4.5v15l12-7.5z",
@@ -40,11 +40,20 @@
     // Whether Python is behind it, so that it can go on after its end.
     get live() { return Boolean(this.laboratory?.branch); }
 
+    // Whether the cover shows its question, and not yet the answer.
+    get asks() { return this.cover && this.round === this.deck.cover?.asked; }
+
+    // Turns the cover from its question to the answer.
+    reveal() {
+      const { shown } = this.deck.cover;
+      Object.assign(this, { round: shown, position: this.deck.rounds[shown].cursor });
+      this.show(true);
+    }
+
     async open() {
       const { story, file, rounds, held } = this.dataset;
       const [data, deck] = this.given || await Promise.all([lab.fetchStory(story, file), lab.fetchRounds(story, rounds)]);
-      const asked = deck.rounds.findIndex((round) => round.question); // the cover shows nothing that comes after a question
-      const round = asked < 0 ? deck.decisive : Math.min(asked, deck.decisive);
+      const round = deck.cover?.asked ?? deck.decisive;
       Object.assign(this, { deck, round, position: deck.rounds[round].cursor, view: "board", cover: true });
       this.story = new lab.Story({ ...(this.given ? data : this.retold(data)), held });
       this.build();
@@ -52,6 +61,7 @@
       new ResizeObserver(() => this.resized()).observe(this);
       if (story) this.laboratory = new lab.Laboratory(this);
       this.draw();
+      if (this.asks) this.question.followScrolling();
     }
 
     // All languages share the file of the steps. The page has the title and the narration in its own, in the same order.
@@ -100,8 +110,8 @@
       this.toggle = lab.action("tp-view", "", () => this.act("view"));
       const legend = lab.action("tp-explain", "?", lab.openLegend);
       name(legend, lab.tr("What the marks mean"));
-      tools.append(legend, this.toggle);
-      bar.append(progress, ...Object.values(this.buttons), this.speedChoice(), tools);
+      tools.append(legend, ...[...this.querySelectorAll(".story-text")].map(opener), this.toggle);
+      bar.append(...Object.values(this.buttons), this.speedChoice(), progress, tools);
       return bar;
     }
 
@@ -136,13 +146,13 @@
 
     wordsAt(place) { return (this.onBoard ? this.board : this.steps).words(place); }
 
-    coverWords() {
-      const asks = this.figure.classList.contains("story-asks");
-      const summary = this.figure.querySelector(".story-summary").textContent;
-      if (!asks) return [lab.coloured("tp-summary", summary)];
-      const opening = this.deck.rounds[0].narration; // it sets the scene, and comes before every question
-      const invitation = lab.tr("This story stops on its way and asks you. Start it, and see whether you can tell.");
-      return [lab.coloured("tp-summary", [opening, invitation].filter(Boolean).join(" "))];
+    coverWords(asks = this.asks) {
+      const { cover, rounds } = this.deck;
+      if (!this.question.onCover) return [lab.coloured("tp-summary", this.figure.querySelector(".story-summary").textContent)];
+      const { sentence, narration } = asks ? rounds[cover.asked] : cover;
+      const told = lab.coloured("tp-summary", [asks && !cover.asked ? "" : sentence, narration].join(sentence.endsWith("。") ? "" : " ").trim());
+      told.classList.toggle("tp-revealed", !asks);
+      return [told];
     }
 
     // All words of this view once more, unseen in the same place, so that the page does not jump when longer ones come.
@@ -151,7 +161,7 @@
       const hasWords = (at) => (this.onBoard ? at in deck.rounds : story.hasNews(at - from) || !at || at === this.end || this.question.at(at));
       const places = Array.from({ length: count + 1 }, (_, at) => from + at).filter((at) => (!live || Math.abs(at - place) < NEAR) && hasWords(at));
       const all = places.map((at) => [this.wordsAt(at), this.question.at(at)]);
-      if (this.onBoard && !live) all.push([this.coverWords()]);
+      if (this.onBoard && !live) all.push(...[true, false].map((asks) => [this.coverWords(asks), this.question.onCover]));
       for (const old of this.room.querySelectorAll(".tp-unseen")) old.remove();
       this.room.append(...all.map(([words, asked]) => {
         const unseen = lab.element("div", "tp-text tp-unseen");
@@ -165,7 +175,7 @@
       if (action === "play") return this.timer ? this.stop() : this.play();
       this.stop();
       if (action === "view") return this.switchTo(this.onBoard ? "steps" : "board");
-      if (this.cover) return this.move(action === "last" ? this.end : 0);
+      if (this.cover && ["step", "next"].includes(action)) return this.asks ? this.question.answer() : this.move(0);
       if (action === "step" && this.place === this.end && this.live) return this.laboratory.goOn();
       const { first } = this.story;
       const next = this.onBoard ? this.round + 1 : Math.min(first + this.story.nextNews(this.position - first), this.question.next(this.position));
@@ -284,6 +294,8 @@
       for (const part of [this.board.field, this.room]) part.style.minHeight = steady ? `${part.getBoundingClientRect().height}px` : "";
       this.drawnFor = this.clientWidth;
       Object.assign(this.dataset, { position: this.position, round: this.round ?? "" });
+      this.toggleAttribute("data-cover", cover);
+      this.toggleAttribute("data-asks", this.asks);
       this.question.show();
       renew(this.caption, cover ? this.coverWords() : this.wordsAt(place));
       if (this.onBoard) this.board.show(onward); else this.steps.show();
@@ -295,12 +307,12 @@
       const { place, end, cover, onBoard } = this, values = { place, count: end };
       const what = onBoard ? this.deck.rounds[place].name : this.story.headline(place - this.story.first);
       this.scrub.max = end;
-      this.scrub.value = cover ? 0 : place;
-      this.count.textContent = cover ? lab.tr("{count} rounds", values) : `${place} / ${end}`;
-      this.scrub.setAttribute("aria-valuetext", cover ? this.count.textContent : `${lab.tr("{place} of {count}", values)}: ${what}`);
-      this.onward.textContent = cover ? lab.tr("Start") : onBoard ? lab.tr("Next") : lab.tr("Step");
+      this.scrub.value = place;
+      this.count.textContent = `${place} / ${end}`;
+      this.scrub.setAttribute("aria-valuetext", `${lab.tr("{place} of {count}", values)}: ${what}`);
+      this.onward.textContent = this.asks ? lab.tr("Show me") : cover ? lab.tr("Replay") : onBoard ? lab.tr("Next") : lab.tr("Step");
       name(this.buttons.step, onBoard && !cover ? lab.tr("Next round") : this.onward.textContent);
-      for (const name of ["first", "back"]) this.buttons[name].setAttribute("aria-disabled", cover || place === 0);
+      for (const name of ["first", "back"]) this.buttons[name].setAttribute("aria-disabled", place === 0);
       const over = !cover && place === end; // a figure that was taken over goes on by itself
       for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.live));
     }
@@ -310,6 +322,14 @@
   function renew(holder, parts) {
     const same = parts.length === holder.children.length && parts.every((part, index) => part.isEqualNode(holder.children[index]));
     if (!same) holder.replaceChildren(...parts);
+  }
+
+  // A button among the tools, so that the story in words takes no line of its own while it is closed.
+  function opener(details) {
+    const button = lab.action("tp-read", lab.tr("Text"), () => { details.open = !details.open; });
+    Object.assign(button, { title: details.firstChild.textContent, ariaExpanded: details.open });
+    details.addEventListener("toggle", () => { button.ariaExpanded = details.open; });
+    return button;
   }
 
   function name(button, label) {

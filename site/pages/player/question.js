@@ -1,7 +1,10 @@
-// "What happens next?": a story's questions, each asked before the figure shows the answer. Until the reader has answered, or
-// goes on, the steps ahead are hidden, and so is the title, which often tells how the story ends. Nobody is asked twice.
+// A story's questions, each asked before the figure shows the answer. Until the reader has answered, or goes on, the steps
+// ahead are hidden. Nobody is asked twice. The first question is also on the figure's cover, where a choice, "Show me" or
+// scrolling on turns to the answer.
 (function (lab) {
   "use strict";
+
+  const FURTHER = 40; // pixels that a reader scrolls with the question in sight before that counts as going on
 
   class Question {
     constructor(player) {
@@ -22,6 +25,38 @@
       return question ? { ...question, after: cursor } : undefined;
     }
 
+    get onCover() {
+      const round = this.player.deck.rounds[this.player.deck.cover?.asked];
+      return round?.question ? { ...round.question, after: round.cursor } : undefined;
+    }
+
+    // The answer comes when the figure has used two thirds of the way on which it is wholly in sight: late enough to
+    // think, and early enough to see the picture change. A link puts a figure beyond that line, so the reader must also
+    // have scrolled since the question appeared. A click or a key ends this for good; a finger that scrolls does not.
+    followScrolling() {
+      const { player } = this, { figure } = player, following = new AbortController(), { signal } = following;
+      let first = -Infinity, before = scrollY;
+      const look = () => {
+        const down = scrollY > before, { top, height } = figure.getBoundingClientRect();
+        before = scrollY;
+        if (!player.asks) return following.abort();
+        if (!height || top > innerHeight || figure.closest("details:not([open])")) return;
+        const below = innerHeight - this.box.getBoundingClientRect().bottom;
+        if (below < 0) return;
+        first = Math.max(first, top);
+        const head = Math.max(0, document.querySelector(".md-header")?.getBoundingClientRect().bottom ?? 0);
+        const spare = figure.matches(":target, :has(:target)") ? 0 : Math.max(0, innerHeight - head - height);
+        const late = top < head + spare / 3 || scrollY + innerHeight >= document.documentElement.scrollHeight - 1;
+        if (!(top < head && below > FURTHER) && !(down && late && top < first - FURTHER)) return;
+        player.liveRegion.setAttribute("aria-live", "off"); // a screen reader is in the text by now
+        this.mark();
+        player.reveal();
+      };
+      addEventListener("scroll", look, { signal, passive: true });
+      for (const touch of ["click", "keydown"]) figure.addEventListener(touch, () => following.abort(), { signal, capture: true });
+      look();
+    }
+
     // The position of the next question that is still open.
     next(position) {
       return Math.min(...this.all.map(({ after }) => after).filter((after) => after > position && !this.done.has(after)), Infinity);
@@ -32,7 +67,9 @@
 
     // Called whenever the figure shows something. A reader who goes back before a question is asked again.
     show() {
-      const { player } = this, here = player.cover ? undefined : this.at(player.place);
+      const { player } = this, here = player.cover ? this.onCover : this.at(player.place);
+      if (this.wasCover && !player.cover) { this.asked = undefined; this.box.hidden = true; }
+      this.wasCover = player.cover;
       if (here?.after !== this.asked?.after) {
         if (this.asked && player.position > this.asked.after) this.done.add(this.asked.after);
         this.asked = here && !this.done.has(here.after) ? here : undefined;
@@ -41,30 +78,41 @@
       }
       const ahead = this.all.some(({ after }) => after >= player.position && !this.done.has(after));
       player.steps.stage.classList.toggle("tp-asked", ahead);
-      if (!ahead && !player.cover) player.figure.classList.add("story-answered");
     }
 
-    ask({ question, answers, right }) {
-      const buttons = answers.map((answer, index) => lab.action("tp-answer", lab.tr(answer), () => this.answer(buttons, index, right)));
-      this.box.replaceChildren(head(question), ...buttons);
+    ask({ question, answers }) {
+      this.buttons = answers.map((answer, index) => lab.action("tp-answer", lab.tr(answer), () => this.answer(index)));
+      this.box.replaceChildren(head(question), row(this.buttons));
     }
 
     // Something as large as a question, to keep its room.
     dummy({ question, answers }) {
       const made = lab.element("div", "tp-question-room");
-      made.append(head(question), ...answers.map((answer) => lab.element("span", "tp-answer", lab.tr(answer))));
+      made.append(head(question), row(answers.map((answer) => lab.element("span", "tp-answer", lab.tr(answer)))));
       return made;
     }
 
-    answer(buttons, chosen, right) {
-      this.done.add(this.asked.after);
-      buttons.forEach((button, index) => {
+    mark(chosen) {
+      const { right } = this.asked;
+      this.buttons.forEach((button, index) => {
         button.disabled = true;
         button.classList.toggle("tp-right", index === right);
         button.classList.toggle("tp-wrong", index === chosen && index !== right);
       });
+    }
+
+    // Without `chosen`, the reader only wants to see the answer.
+    answer(chosen) {
+      const { after, right, answers } = this.asked;
+      this.done.add(after);
+      this.mark(chosen);
+      if (this.player.cover) {
+        this.box.append(lab.element("span", "tp-aloud", lab.tr("Answer: {answer}", { answer: lab.tr(answers[right]) })));
+        if (chosen !== undefined) this.player.buttons.step.focus({ preventScroll: true });
+        return this.player.reveal();
+      }
       const verdict = lab.element("span", "tp-verdict", chosen === right ? lab.tr("Right.") : lab.tr("Not this time."));
-      const on = lab.action("tp-go-on", lab.tr("Show it"), () => { this.player.act("step"); this.player.focusPicture(); });
+      const on = lab.action("tp-go-on", lab.tr("Show me"), () => { this.player.act("step"); this.player.focusPicture(); });
       const outcome = lab.element("span", "tp-outcome");
       outcome.append(verdict, on);
       this.box.firstChild.append(outcome);
@@ -76,6 +124,12 @@
   function head(question) {
     const made = lab.element("div", "tp-asking");
     made.append(lab.element("strong", "", lab.tr(question)));
+    return made;
+  }
+
+  function row(answers) {
+    const made = lab.element("div", "tp-answers");
+    made.append(...answers);
     return made;
   }
 

@@ -1,0 +1,87 @@
+"""A reader who only scrolls sees each figure's question and then its answer. One who touches a figure keeps control."""
+
+from html import escape
+
+import pytest
+from selenium.webdriver.common.by import By
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.site.figures import cover_of, figure, performed
+from tests.site.conftest import look
+from tests.site.player import Player
+
+pytestmark = pytest.mark.long
+
+STORY = "paxos/value-adopted"
+SCROLL = """
+  const frame = () => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)));
+  const box = (selector) => player.querySelector(selector).getBoundingClientRect(), seen = [];
+  const head = () => document.querySelector(".md-header").getBoundingClientRect().bottom;
+  return (async () => {
+    scrollBy(0, box(".tp-question").top - innerHeight);
+    for (await frame(); box(".tp-board").bottom > 0; await frame()) {
+      const whole = box(".tp-board").top >= head() - 1 && box(".tp-question").bottom <= innerHeight;
+      seen.push([player.round, whole, player.figure.offsetHeight]);
+      scrollBy(0, 30);
+    }
+    return seen;
+  })();
+"""
+
+
+def opened(browser, address) -> Player:
+    browser.get(address + "paxos.html")
+    return Player(browser, "value-adopted", "cover")
+
+
+def cover(name: str = STORY):
+    return cover_of(deck_of(performed(name)))
+
+
+@pytest.mark.parametrize(("width", "height", "motion"), [(1440, 900, "no-preference"), (390, 780, "reduce")])
+def test_scrolling_shows_the_question_and_then_the_answer_wholly_in_sight(browser, address, width, height, motion):
+    look(browser, width=width, height=height, prefers_reduced_motion=motion)
+    player = opened(browser, address)
+    seen = player.run(SCROLL)
+    assert list(dict.fromkeys(at for at, whole, _ in seen if whole)) == [cover().asked, cover().shown]
+    assert len({height for _, _, height in seen}) == 1
+    assert player.text(".tp-right") == "red"
+    assert cover().narration in player.text(".tp-caption")
+
+
+def test_a_figure_that_was_touched_waits_for_its_reader(browser, address):
+    player = opened(browser, address)
+    player.find(".tp-board").click()
+    assert {at for at, _, _ in player.run(SCROLL)} == {cover().asked}
+    player.press("Show me")
+    assert (player.round, player.text(".tp-right")) == (cover().shown, "red")
+    player.press("Replay")
+    assert (player.round, player.find(".tp-question").is_displayed()) == (0, False)
+
+
+def test_a_choice_on_the_cover_is_marked_beside_the_answer(browser, address):
+    player = opened(browser, address)
+    player.root.find_element(By.XPATH, ".//button[text()='blue']").click()
+    assert (player.round, player.text(".tp-wrong"), player.text(".tp-right")) == (cover().shown, "blue", "red")
+
+
+def test_without_scripts_the_question_comes_before_the_picture_and_the_answer_after_it():
+    before, after = figure(STORY).partition("<details")[0].split("<picture>")
+    assert "Which value will p2 propose?" in before
+    assert "Answer: red" in after
+    assert escape(cover().narration) in after
+
+
+@pytest.mark.parametrize("name", ["zookeeper/cut-and-expired", "election/groups", "zab/observer"])
+def test_the_answer_is_not_shown_by_a_round_that_is_about_something_else(name):
+    assert cover(name).shown == cover(name).asked + 1 != deck_of(performed(name)).decisive
+
+
+def test_python_does_not_scroll_sideways_on_a_phone_and_a_folded_answer_opens_its_exercise(browser, address):
+    look(browser, width=360, height=780)
+    player = opened(browser, address)
+    beyond = """for (const each of document.querySelectorAll("details")) each.open = true;
+      return [...document.querySelectorAll(".language-python code")].map((it) => it.scrollWidth - it.clientWidth)"""
+    assert set(player.run(beyond)) == {0}
+    browser.get(browser.find_element(By.CSS_SELECTOR, '.write-first a[href$="=3"]').get_attribute("href"))
+    player.until(lambda: browser.execute_script("return ConsensusLab.lesson.bench?.exercise?.name") == "VotingAcceptor")
