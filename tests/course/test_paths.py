@@ -81,9 +81,10 @@ def test_getting_started_gives_the_time_of_the_whole_course(folder):
 
 @pytest.mark.parametrize("folder", ["pages", "zh"])
 def test_the_plan_of_twelve_weeks_reaches_every_chapter_lesson_and_project(folder):
-    plan = (SOURCES / folder / "teaching.md").read_text("utf-8").split("\n### ")[3].partition("\n## ")[0]
+    plan = (SOURCES / folder / "teaching.md").read_text("utf-8").split("\n### ")[4].partition("\n## ")[0]
     rows = [line.split("|") for line in plan.splitlines() if re.match(r"\| \d", line)]
     numbers = {int(number) for row in rows for number in re.findall(r"\d+", row[3])}
     planned = {f"lesson-{lesson.short}" for lesson in lessons() if number_of(lesson) in numbers}
     assert len(rows) == 12
-    assert planned | set(re.findall(r"\]\(([\w-]+)\.md\)", plan)) == set(course()) - {"using-zookeeper"}
+    read = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))
+    assert planned | read == set(course()) - {"using-zookeeper"}

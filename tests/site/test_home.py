@@ -4,7 +4,8 @@ import pytest
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
 
-from consensus_lab.site.home import DEPTH
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.site.home import DEPTH, cluster_figure
 from tests.patience import PATIENCE
 from tests.site.conftest import look
 
@@ -82,3 +83,9 @@ def test_an_old_link_to_the_home_page_arrives_at_its_section(browser, address, s
     browser.get(f"{address}{folder}index.html#how-to-read-a-figure")
     WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, "[data-marks] li svg"))
     assert browser.current_url == f"{address}{folder}getting-started.html#how-to-read-a-figure"
+
+
+def test_the_cluster_speaks_chinese_after_the_english_page_was_built():
+    assert "n3 tells" in cluster_figure()
+    with speaking("zh"):
+        assert "n3 tells" not in cluster_figure()

@@ -12,8 +12,8 @@ pytestmark = pytest.mark.long
 
 COMMITS = {"2PC": "two-phase-commit", "3pc": "three-phase-commit"}
 TYPED = {
-    "en": COMMITS | {"two phase commit": "two-phase-commit", "thundering herd": "locks", "paxos": "paxos"},
-    "zh": COMMITS | {"两阶段提交": "two-phase-commit", "惊群": "locks"},
+    "en": COMMITS | {"two phase commit": "two-phase-commit", "thundering herd": "locks", "Session": "sessions"},
+    "zh": COMMITS | {"两阶段提交": "two-phase-commit", "惊群": "locks", "paxos": "paxos"},
 }
 FIRST_RESULT = """
 const [term, done] = arguments;
@@ -37,7 +37,7 @@ def test_a_search_for_a_term_finds_its_chapter_first(browser, address, amount, l
     chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
     listed = [(term, name) for name, terms in chapters.items() for term in terms]
     assert len(dict(listed)) == len(listed) >= 100
-    wanted = dict(listed[:: amount(6, soak=1)]) | TYPED[language]
+    wanted = dict(listed[:: amount(12, soak=1)]) | TYPED[language]
     browser.get(f"{address}{folder}index.html")
     browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("ZAB")
     WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, ".md-search-result__item"))

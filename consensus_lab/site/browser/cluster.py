@@ -16,7 +16,7 @@ from consensus_lab.board.svg.export import export_deck
 from consensus_lab.board.waves import is_heartbeat
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.picture import Names
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import language, tr
 from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.cast import cast
 from consensus_lab.protocols.zab.messages import WriteRequest, ZabState
@@ -29,9 +29,13 @@ BRANCH = Telling().up_to(0)
 Clicks = tuple[Address, ...]
 
 
-@lru_cache(maxsize=64)
 def deck_after(clicks: Clicks) -> Deck:
     """The rounds from the last of these clicks on. Before any click, a client writes twice."""
+    return _deck(clicks, language())  # a deck keeps its sentences, so each language needs its own
+
+
+@lru_cache(maxsize=64)
+def _deck(clicks: Clicks, _language: str) -> Deck:
     before = deck_after(clicks[:-1]) if clicks else _settled(Deck(World.of(cast(len(SERVERS))), [], BRANCH))
     start = before.world(before.last)
     if not clicks:

@@ -1,20 +1,36 @@
-// Lets the search look for a Chinese term as a whole. The theme cuts a Chinese query into words of the index, but never
-// looks at the query's last letter: 分布式锁 becomes 分布式, and 分桶 becomes 分. So a term of site/search.zh.yml,
-// which the index has as a tag, gets one more letter for the theme to ignore.
+// Makes a term of site/search.*.yml, which the index has as a tag, find its chapter first.
+// A tag weighs much, but the theme also matches prefixes and prefers rare words, so "session" would lead to the page
+// with the tag SessionTracker. So if the query is a term, its chapter is moved to the top of the results.
+// The theme cuts a Chinese query into words of the index, but never looks at the query's last letter: 分布式锁 becomes
+// 分布式, and 分桶 becomes 分. So a term gets one more letter for the theme to ignore.
 (function () {
   "use strict";
 
-  const [SETUP, QUERY] = [0, 2]; // the theme's messages to its worker
+  const [SETUP, QUERY, RESULT] = [0, 2, 3]; // the messages between the theme and its worker
   const SPARE = "〇";
-  const { postMessage } = Worker.prototype;
-  let terms = [];
+  const { postMessage, addEventListener } = Worker.prototype;
+  let terms = [], pages = new Map(), wanted;
 
   const whole = (letters) => (terms.some((term) => letters.endsWith(term)) ? letters + SPARE : letters);
+  const plain = (term) => term.toLowerCase().replace(/[\s\u200b-]/g, "");
+
+  function putFirst({ data }) {
+    const isWanted = (sections) => sections.some((section) => section.location === wanted);
+    if (wanted && data?.type === RESULT) data.data?.items?.sort((one, other) => isWanted(other) - isWanted(one));
+  }
+
+  Worker.prototype.addEventListener = function (...given) {
+    addEventListener.call(this, "message", putFirst); // before the theme's own listener, and only once
+    return addEventListener.apply(this, given);
+  };
 
   Worker.prototype.postMessage = function (message, ...more) {
     if (message?.type === SETUP && message.data?.docs) {
-      terms = [...new Set(message.data.docs.flatMap((page) => page.tags ?? []))].flatMap((tag) => tag.split(" "));
+      const tags = message.data.docs.flatMap((page) => (page.tags ?? []).map((tag) => [tag, page.location.split("#")[0]]));
+      terms = [...new Set(tags.flatMap(([tag]) => tag.split(" ")))];
+      pages = new Map(tags.map(([tag, page]) => [plain(tag), page]));
     } else if (message?.type === QUERY && typeof message.data === "string") {
+      wanted = pages.get(plain(message.data));
       message = { ...message, data: message.data.replace(/\p{sc=Han}+/gu, whole) };
     }
     return postMessage.call(this, message, ...more);
