@@ -33,9 +33,11 @@ class Target(click.types.StringParamType):
     name = "target"
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+        from consensus_lab.board.lectures import lecture_files
         from consensus_lab.scenarios.catalogue import all_protocols, scenario_files
 
-        names = [CompletionItem(name) for name in (*all_protocols(), *scenario_files()) if name.startswith(incomplete)]
+        known = (*all_protocols(), *scenario_files(), *(lecture_files() if ctx.info_name == "play" else ()))
+        names = [CompletionItem(name) for name in known if name.startswith(incomplete)]
         return names or [CompletionItem(incomplete, type="file")]
 
 

@@ -1,4 +1,4 @@
-"""``consensus-lab new``: write the first files of a new protocol, lesson or project."""
+"""``consensus-lab new``: write the first files of a new protocol, lesson, project or lecture."""
 
 from __future__ import annotations
 
@@ -10,10 +10,12 @@ from pathlib import Path
 
 import click
 
+from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.cli import example
 from consensus_lab.grading.lessons import FILES, is_secret
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocols
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, read_text
 
 TEMPLATES = Path(__file__).parent / "templates"
 TO_EDIT = {
@@ -29,7 +31,7 @@ TO_EDIT = {
 
 @click.group(epilog=example(*(f"consensus-lab new {kind} my-raft" for kind in ("protocol", "lesson", "project"))))
 def command() -> None:
-    """Write the first files of a protocol, a lesson or a project of your own."""
+    """Write the first files of a protocol, a lesson, a project or a lecture of your own."""
 
 
 @command.command(
@@ -100,6 +102,31 @@ def project(name: str) -> None:
         click.echo(f"  {file.format(module):<{width}}  {what}")
     click.echo()
     say_next(folder)
+
+
+@command.command(
+    short_help="Write a lecture into a new file.",
+    epilog=example("consensus-lab new lecture monday", "consensus-lab new lecture tuesday --from lecture/paxos-1"),
+)
+@click.argument("name")
+@click.option("--from", "model", metavar="LECTURE", help="Begin with a copy of this lecture.")
+def lecture(name: str, model: str | None) -> None:
+    """Write the file NAME.lecture, with one slide of each kind.
+
+    Exit code 0: success. 2: the name cannot be used, or the file exists.
+    """
+    title = name.strip().removesuffix(".lecture")
+    if not re.fullmatch(r"\w[\w -]{0,59}", title):
+        raise BadInput(tr("a lecture's name has up to 60 letters, digits, blanks and '-'"))
+    text = read_text(load_lecture(model).path) if model else filled("lecture.txt", {"My lecture": title})
+    path = Path(f"{title.replace(' ', '-')}.lecture")
+    try:
+        with path.open("x", encoding="utf-8") as file:
+            file.write(text)
+    except OSError as error:
+        raise BadInput(f"cannot write {path}: {error.strerror}") from None
+    click.echo(tr("Edit {path} in any text editor. These commands play it, and print its notes:", path=path))
+    click.echo(f"\n  consensus-lab play {path}\n  consensus-lab play {path} --notes")
 
 
 def create_numbered(name: str, kind: str, more: Mapping[str, str]) -> tuple[Path, list[str]]:

@@ -6,9 +6,12 @@ import os
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
+from consensus_lab import tui
+from consensus_lab.board.lectures import is_lecture
 from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import Target, cast_option
 from consensus_lab.exit_codes import ExitCode
@@ -21,11 +24,15 @@ from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, is_free
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import refuse_unknown
 
+if TYPE_CHECKING:
+    from consensus_lab.tui.board.lecture import Talk
+
 
 @click.command(
     epilog=example(
         "consensus-lab play",
         "consensus-lab play two-phase-commit/coordinator-crashes-undecided",
+        "consensus-lab play lecture/paxos-1",
         "consensus-lab play zab --nodes 5",
         "consensus-lab play zookeeper:lock",
         "consensus-lab play .consensus-lab/vote.trace --step 7",
@@ -52,6 +59,7 @@ from consensus_lab.scenarios.targets import refuse_unknown
     show_default=True,
     help="Open on the board, which moves by rounds, or in the step view. The key e changes between them.",
 )
+@click.option("--notes", is_flag=True, help="Print the notes of a lecture as Markdown, and do not play it.")
 @click.option("--web", is_flag=True, help="Serve the screen to a browser on this machine.")
 @click.option(
     "--port", type=click.IntRange(1, 65535), default=8000, show_default=True, help="With --web: the TCP port."
@@ -65,16 +73,20 @@ def command(
     port: int,
     nodes: int | None = None,
     parameters: str = "",
+    notes: bool = False,
 ) -> None:
     """Show SCENARIO round by round: a name, a scenario's file, or a recorded trace.
 
     A protocol opens a free board, which has no story: paxos, zookeeper:lock, your own FILE.py or FILE.py:CLASS, or a
     recipe for ZooKeeper's clients as FILE.py:RECIPE.
 
+    A lecture, lecture/NAME or FILE.lecture, plays from beginning to end with the two keys of a clicker.
+
     Without SCENARIO it opens a start page with all stories of the course.
     """
     click.get_current_context().with_resource(breakpoints())  # the screen has the terminal, so no debugger can
-    board = chosen_board(scenario, nodes, parameters, step)
+    talk = chosen_talk(scenario, notes, (step, nodes, parameters, view) != (None, None, "", "board"))
+    board = None if talk else chosen_board(scenario, nodes, parameters, step)
     if attach is not None and (scenario is not None or step is not None):
         fail("--attach shows what happens now in a running ensemble: leave out SCENARIO and --step", ExitCode.BAD_INPUT)
     if web:
@@ -85,16 +97,17 @@ def command(
     in_browser = "TEXTUAL_DRIVER" in os.environ  # then textual-serve has started this command
     if not in_browser and not (is_terminal(sys.stdin) and is_terminal(sys.stdout)):
         fail("the stepping screen needs a terminal; without one, use 'consensus-lab run SCENARIO'", ExitCode.BAD_INPUT)
-    from consensus_lab import tui
+    from consensus_lab.tui.opening import free_session, open_session
 
-    if board is not None:
-        from consensus_lab.tui.opening import free_session
-
-        tui.show(free_session(board), view=view)
-        return
-    if attach is None:
+    if board or talk:
+        tui.show(free_session(board) if board else open_session(), view=view, talk=talk)
+    elif attach is None:
         tui.run(scenario, step=step, view=view)
-        return
+    else:
+        show_ensemble(attach, view)
+
+
+def show_ensemble(attach: str, view: str) -> None:
     from consensus_lab.tui.live import LiveSession
     from consensus_lab.zookeeper.serve.on_log.following import follow
     from consensus_lab.zookeeper.serve.recordings.following import newest_ensemble
@@ -104,6 +117,24 @@ def command(
     session = LiveSession(followed.start, followed.news, followed.captions, title, followed.goes_on)
     session.telling = session.telling._replace(boards=followed.boards, splits=followed.splits)
     tui.show(session, view=view)
+
+
+def chosen_talk(target: str | None, prints_notes: bool, has_options: bool) -> Talk | None:
+    """The lecture that is asked for, if any. Printing its notes ends the command."""
+    if target is None or not is_lecture(target):
+        if prints_notes:
+            fail(tr("--notes is for a lecture: lecture/NAME or FILE.lecture"), ExitCode.BAD_INPUT)
+        return None
+    if has_options:
+        fail(tr("a lecture takes none of --step, --view, --nodes and --cast"), ExitCode.BAD_INPUT)
+    from consensus_lab.board.lectures.notes import notes
+    from consensus_lab.tui.board.lecture import Talk
+
+    talk = Talk(target)
+    if prints_notes:
+        click.echo("\n\n".join(notes(talk.lecture, talk.runs)))
+        click.get_current_context().exit()
+    return talk
 
 
 def chosen_board(target: str | None, nodes: int | None, parameters: str, step: int | None) -> Scenario | None:

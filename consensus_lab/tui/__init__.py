@@ -7,6 +7,7 @@ import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from consensus_lab.tui.board.lecture import Talk
     from consensus_lab.tui.session import Session
 
 
@@ -23,13 +24,13 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
     show(session, view="start" if (name, step, view) == (None, None, "board") else view)
 
 
-def show(session: Session, *, view: str = "board") -> None:
+def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> None:
     """Open the screen on a session, and return when the user leaves. Raises SystemExit if the screen fails."""
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.preferences import Preferences
 
     # What was read stays for the whole run: the garbage collector need not look at it again.
-    app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=gc.freeze)
+    app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=gc.freeze, talk=talk)
     app.run()
     if app.return_code:
         sys.exit(app.return_code)

@@ -18,6 +18,7 @@ from textual import events
 from textual.filter import LineFilter
 from textual.theme import Theme
 
+from consensus_lab.board.lectures import is_lecture
 from consensus_lab.kernel import Address
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
@@ -27,6 +28,7 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Cut, Heal
 from consensus_lab.tui.board.canvas import Canvas
+from consensus_lab.tui.board.lecture import SlideScreen, Talk
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.start import Contents, StartPage
@@ -102,6 +104,7 @@ class SteppingApp(KeysInOrder):
         view: str = "steps",
         preferences: Preferences | None = None,
         when_read: Callable[[], None] | None = None,
+        talk: Talk | None = None,
     ) -> None:
         """`view` is where it opens: steps, board or start. `when_read` is called at the end of a script."""
         super().__init__()
@@ -113,7 +116,7 @@ class SteppingApp(KeysInOrder):
         self.earlier: list[Session] = []  # those that were left with unsaved branches
         self._start = session.start
         ignore_stale_clicks()
-        self.view, self.when_read = view, when_read
+        self.view, self.when_read, self.talk = view, when_read, talk
         self.preferences = preferences or Preferences()
         theme = self.preferences.get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
@@ -151,6 +154,8 @@ class SteppingApp(KeysInOrder):
             self.action_change_view()
         if self.view == "start":
             self.action_start_page(returns=False)
+        elif self.talk:
+            self._give(self.talk)
         else:
             self._remember_the_story()
         self.call_after_refresh(self._opened)
@@ -219,19 +224,36 @@ class SteppingApp(KeysInOrder):
     # -- open a story --------------------------------------------------------------------------------------------------
 
     def open(self, name: str) -> None:
-        """Open another scenario at its beginning."""
+        """Open another scenario, or a lecture, at its beginning."""
+        if isinstance(self.screen, SlideScreen):
+            self.pop_screen()
         try:
+            if is_lecture(name):
+                self._give(Talk(name))
+                return
             session = open_session(name)
         except BadInput as error:
             self.say(str(error))
         else:
-            self._change_to(session)
+            self.change_to(session)
             self._remember_the_story()
 
-    def start_anew(self, board: Scenario) -> None:
-        self._change_to(free_session(board))
+    def _give(self, talk: Talk) -> None:
+        self.talk, talk.app = talk, self
+        if self.board is None:
+            self.action_change_view()
+        else:
+            self.board.talk = talk
+        talk.show()
 
-    def _change_to(self, session: Session) -> None:
+    def action_slide(self, by: int) -> None:
+        if self.talk:
+            self.talk.turn(by)
+
+    def start_anew(self, board: Scenario) -> None:
+        self.change_to(free_session(board))
+
+    def change_to(self, session: Session) -> None:
         """Show another session. The list of branches leads back to what is not saved."""
         self.earlier = [each for each in (*self.earlier, self.model.session) if each is not session and unsaved(each)]
         self._show_session(session)
@@ -262,13 +284,15 @@ class SteppingApp(KeysInOrder):
             self.say(tr("Not loaded again: {error}", error=error))
         else:
             board = self.rounds.board
+            if self.talk and self.talk.is_at_home:
+                self.talk.sessions[self.talk.place] = [session]
             self._show_session(session)
             self.rounds.board = board
             self.show()
 
     def action_start_page(self, returns: bool = True) -> None:
         current = self.model.session.name if returns else str(self.preferences.get("story"))
-        page = StartPage(Contents(current, returns=returns), self.colours)
+        page = StartPage(Contents(self.talk.name if self.talk else current, returns=returns), self.colours)
         self.push_screen(page, lambda name: self.open(name) if name else None)
 
     def action_catalogue(self) -> None:
@@ -480,7 +504,7 @@ class SteppingApp(KeysInOrder):
     def _switch(self, branch: Branch | None) -> None:
         if branch is not None:
             if home := next((each for each in self.earlier if branch in each.branches), None):
-                self._change_to(home)
+                self.change_to(home)
             self.model.session.switch(branch)
         self.show()
 
@@ -590,6 +614,7 @@ class SteppingApp(KeysInOrder):
         self.model.session.notice = ""
         if self.board is None:
             self.board = BoardScreen(self.rounds, self.colours, self.start_anew)
+            self.board.talk = self.talk
             self.push_screen(self.board)
         elif self.screen is self.board:
             self.board = self.rounds.asking = None

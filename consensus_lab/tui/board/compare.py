@@ -34,6 +34,7 @@ class TwoBoards:
         parted = comparison.first_difference
         telling = Telling(captions={} if parted is None else {parted - 1: []}, board=board)
         self.decks = decks or [Deck(side.start, side.steps, telling) for side in self.sessions]
+        self.stretches = [range(deck.last + 1) for deck in self.decks]  # the rounds to show
         self.last = max(deck.last for deck in self.decks)
         self.first_difference: int | None = None
         if comparison.first_difference is not None:
@@ -55,7 +56,9 @@ class TwoBoards:
             parts.append(span(f"] {tr('first difference')}", "grey"))
         if self.fault:
             parts.insert(0, span(self.fault, "amber", bold=True))
-        foot = Sheet().flow(((part, None) for part in parts), width)
+        return self.above(Sheet().flow(((part, None) for part in parts), width), width, height)
+
+    def above(self, foot: Sheet, width: int, height: int) -> Sheet:
         room = height - len(foot.lines)
         whole = self._beside(width, room) if width >= SIDE_BY_SIDE else None
         whole = whole or self._side(0, width, room // 2).add(self._side(1, width, room - room // 2))
@@ -70,14 +73,16 @@ class TwoBoards:
 
     def _side(self, place: int, width: int, height: int) -> Sheet:
         deck, session = self.decks[place], self.sessions[place]
-        at = min(self.at, deck.last)
+        rounds = self.stretches[place]
+        at = min(rounds[0] + self.at, rounds[-1])
         slide = deck.slide(at)
         session.goto(deck.cursor_of(at))
         costs = (counted(session.cost.messages, "message"), counted(session.cost.forced, "forced write"))
         facts = tr(", ").join([tr("round {at}/{last}", at=at, last=deck.last), *costs])
         title = span(f" {translated(session.title)} ", bold=True, filled=True)
         head = Sheet().flow([(title, None), (span(facts, "grey"), None)], width)
-        words = Sheet().say(slide.sentence if self.at == at else tr("This run has ended."), width, bold=True)
+        has_ended = at == deck.last and self.at >= len(rounds)
+        words = Sheet().say(tr("This run has ended.") if has_ended else slide.sentence, width, bold=True)
         words = words.to(max(len(words.lines), WORDS))
         room = height - len(head.lines) - len(words.lines)
         picture = Sheet(list(draw_picture(slide, width - 2 * MARGIN, room).lines)).indented(MARGIN)

@@ -7,6 +7,10 @@ from textual.binding import Binding, BindingType
 from consensus_lab.tui.keys import Key
 from consensus_lab.tui.quiz import VOTING_KEYS
 
+SLIDE_KEYS = (
+    Key("right_square_bracket", "app.slide(1)", "]", "", "in a lecture: skip to the next slide"),
+    Key("left_square_bracket", "app.slide(-1)", "[", "", "in a lecture: the slide before"),
+)
 GROUPS: dict[str, tuple[Key, ...]] = {
     "Rounds": (
         Key("right,pagedown", "forward", "→ ␣ pgdn", "", "the next round"),
@@ -20,6 +24,7 @@ GROUPS: dict[str, tuple[Key, ...]] = {
         Key("a", "run", "a", "", "let it run by itself, or stop it"),
         Key("plus,equals_sign", "faster(1)", "+", "", "play faster"),
         Key("minus", "faster(-1)", "-", "", "play slower"),
+        *SLIDE_KEYS,
     ),
     "What if …?": (
         Key(
@@ -82,6 +87,16 @@ START_GROUPS: dict[str, tuple[Key, ...]] = {
         Key("T", "app.next_theme", "T", "", "another theme"),
         Key("question_mark,f1", "help", "?", "", "this page"),
         Key("ctrl+z", "app.suspend_process", "^z", "", "back to the shell for a while; fg returns here"),
+        Key("q,ctrl+c", "app.quit", "q", "", "leave"),
+    ),
+}
+
+LECTURE_GROUPS: dict[str, tuple[Key, ...]] = {
+    "A lecture": (
+        Key("right,pagedown", "click(1)", "→ ␣ pgdn", "", "the next round, the answer, or the next slide"),
+        Key("left,pageup", "click(-1)", "← pgup", "", "one click back"),
+        *SLIDE_KEYS,
+        *(key for keys in GROUPS.values() for key in keys if key.shown in ("↓", "↑", "T", "o", "?", "^z")),
         Key("q,ctrl+c", "app.quit", "q", "", "leave"),
     ),
 }

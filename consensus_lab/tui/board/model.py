@@ -142,11 +142,12 @@ class BoardModel:
             take_votes(self.session, *self.asking)
             ahead = [k for k in ahead if k > self.asking[0]]
         due = next((k for k in ahead if at <= last_round_within(deck, k) < to), None)
-        self._show(to if due is None else last_round_within(deck, due))
+        self.show(to if due is None else last_round_within(deck, due))
         if due is not None:
             self.asking = (due, Votes(self.session.polls[due]))
 
-    def _show(self, at: int) -> None:
+    def show(self, at: int) -> None:
+        """Go to this round without asking the questions on the way."""
         session = self.session
         session.goto(self.deck.cursor_of(at))
         self._place, self._at, self.asking = (session.branch, session.cursor), at, None
@@ -189,7 +190,7 @@ class BoardModel:
                     branch.seen = self.deck.cursor_of(self.at - CALM)
                     del branch.steps[branch.seen :]
                     self._begin(branch, branch.seen)
-                    self._show(self.deck.last)
+                    self.show(self.deck.last)
                 return
 
     def play_on(self) -> bool:
@@ -271,7 +272,7 @@ class BoardModel:
                     session.branch.left = keep + len(picks)
                 self._begin(session.branch, keep + len(picks))
         if done:
-            self._show(self.deck.last)
+            self.show(self.deck.last)
 
     def history(self, at: int) -> list[WorldStep]:
         """The steps that lead to the world of a round."""
@@ -299,7 +300,7 @@ class BoardModel:
             branch.start, branch.saved = start, 0
         if branch not in self._rounds or start is not deck.start:
             self._begin(branch, len(kept))
-        self._show(self.deck.last)
+        self.show(self.deck.last)
         session.notice = experiment.note
 
     def back_to_the_story(self) -> None:
@@ -307,7 +308,7 @@ class BoardModel:
         if not (self.in_the_story or self.session.free):
             left = self.left_at
             self.session.branch = self.session.branches[0]
-            self._show(left)
+            self.show(left)
 
 
 @lru_cache(maxsize=1)

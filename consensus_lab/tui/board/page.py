@@ -18,11 +18,12 @@ TALL = 28
 """From this height on the keys may take two lines."""
 
 
-def page(model: BoardModel, menu: Menu | None, width: int, height: int, speed: float = 0) -> Sheet:
+def page(model: BoardModel, menu: Menu | None, width: int, height: int, speed: float = 0, status: str = "") -> Sheet:
     """The slide. A question or a menu takes the place of its words, and in a story a notice that of its keys."""
     slide = model.slide
     slide = slide._replace(title=_title(model, slide.title))
-    status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed) if speed else _status(model)
+    status = status or _status(model)
+    status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed) if speed else status
     rows = 1 + (height >= TALL)
     drawn = partial(draw, slide, width, keys="?", status=status)  # the line of the keys is replaced here
     drawing = drawn(height - rows + 1)

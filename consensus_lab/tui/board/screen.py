@@ -17,9 +17,11 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, HealAll
 from consensus_lab.tui.board.canvas import Canvas, tone_style
 from consensus_lab.tui.board.keys import GROUPS, bindings
+from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.board.menus import Menu, Offer, Pressed, of_arrow, of_node
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
+from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.what_if import MENUS, Line
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.help import HelpDialog
@@ -45,13 +47,16 @@ class BoardScreen(ModalScreen[None], inherit_bindings=False):
         self.to_run = 0  # the rounds that it will still show by itself
         self._beat: Timer | None = None
         self.menu: Menu | None = None
-        self.canvas = Canvas(
-            lambda *size: page(self.model, self.menu, size[0], size[1], self.speed * bool(self.to_run)), colours
-        )
+        self.talk: Talk | None = None
+        self.canvas = Canvas(self._sheet, colours)
         self._menu_of: object = None  # the world that the menu is about
 
     def compose(self) -> ComposeResult:
         yield self.canvas
+
+    def _sheet(self, width: int, height: int) -> Sheet:
+        status = self.talk and (tr("esc: back to the lecture") if self.talk.on_detour else self.talk.status)
+        return page(self.model, self.menu, width, height, self.speed * bool(self.to_run), status or "")
 
     def show(self, model: BoardModel, colours: Colours) -> None:
         """Show this model as it is now. A menu closes when another world has come into sight."""
@@ -68,12 +73,14 @@ class BoardScreen(ModalScreen[None], inherit_bindings=False):
     # -- rounds --------------------------------------------------------------------------------------------------------
 
     def action_forward(self) -> None:
-        self.model.forward()
+        if not (self.talk and self.talk.click(1)):
+            self.model.forward()
         self._moved()
 
     def action_back(self) -> None:
         self.to_run = 0
-        self.model.back()
+        if not (self.talk and self.talk.click(-1)):
+            self.model.back()
         self._moved()
 
     def action_home(self) -> None:
@@ -104,6 +111,9 @@ class BoardScreen(ModalScreen[None], inherit_bindings=False):
     def action_story(self) -> None:
         if self.model.asking is not None:
             self.model.back()
+        elif self.talk and self.talk.on_detour:
+            self.to_run = 0
+            self.talk.resume()
         else:
             self.model.session.notice = ""
             self.model.back_to_the_story()

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from textual.app import ComposeResult
 from textual.binding import Binding
 
+from consensus_lab.board.lectures import is_lecture, lecture_files
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import KEY_STORIES, chapters
 from consensus_lab.scenarios.free.boards import FREE_BOARDS
@@ -33,7 +34,7 @@ class Contents:
 
     def __init__(self, current: str = "", *, returns: bool = False) -> None:
         """`returns`: there is a run to return to."""
-        self.chapters = {**chapters(), tr("Free boards"): list(FREE_BOARDS)}
+        self.chapters = {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(FREE_BOARDS)}
         self.stories = [name for names in self.chapters.values() for name in names]
         self.chosen = current if current in self.stories else self.stories[0]
         self.returns = returns
@@ -138,7 +139,8 @@ class StartPage(Dialog[str]):
         self.dismiss(self.contents.chosen)
 
     def action_free_board(self) -> None:
-        self.dismiss(self.contents.chosen.partition("/")[0])
+        if not is_lecture(self.contents.chosen):
+            self.dismiss(self.contents.chosen.partition("/")[0])
 
     def action_digit(self, digit: str) -> None:
         self.contents.type_digit(digit)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from functools import cache
 
+from consensus_lab.board.lectures import is_lecture
+from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.chapters import KEY_STORIES, search
@@ -39,8 +41,16 @@ def catalogue(current: str) -> SearchDialog:
     return Catalogue(tr("scenarios"), entries, current)
 
 
-@cache
 def about(name: str) -> tuple[str, str]:
+    """A title and a summary. A lecture has a file for each language, so it is not cached."""
+    if is_lecture(name):
+        lecture = load_lecture(name)
+        return lecture.title, lecture.point
+    return _about_story(name)
+
+
+@cache
+def _about_story(name: str) -> tuple[str, str]:
     """The title and the summary of a story, in English; for one that cannot be read, why."""
     if name in FREE_BOARDS:
         return FREE_BOARDS[name].title, ""

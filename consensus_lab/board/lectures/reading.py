@@ -1,0 +1,187 @@
+"""Reads the text of a lecture. It plays no story, so it is quick enough for a list of all lectures."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from consensus_lab.board.lectures import SUFFIXES, lecture_files
+from consensus_lab.board.text import printable, width_of
+from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.did_you_mean import suggest
+from consensus_lab.scenarios.polls import BadPoll, Poll, read_poll
+from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
+
+FIRST_LINE = "consensus-lab lecture 1"
+KINDS = ("card", "story", "beside", "ask", "free")
+KEY = re.compile(r"(title|point|chapters|minutes|note|what if) ?[:：] ?(.*)", re.IGNORECASE)
+STRETCH = re.compile(r"(.+?)(?: ([0-9]{1,6})(?: ?[-–] ?([0-9]{1,6}))?)?")
+MOST_CHARACTERS, MOST_SLIDES, MOST_LINES, WIDEST = 100_000, 100, 5, 130
+
+
+class Stretch(NamedTuple):
+    """The rounds of a story from `first` to `last`, which is None for its end. A free board has only round 0."""
+
+    name: str
+    first: int = 0
+    last: int | None = None
+    parameters: tuple[tuple[str, str], ...] = ()
+
+
+class WhatIf(NamedTuple):
+    """A question to expect from the hall, the round and the keys that try it out, and what happens then."""
+
+    question: str
+    at: int
+    keys: str
+    outcome: str
+
+
+@dataclass
+class Part:
+    """One slide of a lecture. The `lines` of a question are its reason, and appear with the answer."""
+
+    kind: str
+    line: int
+    heading: str = ""
+    lines: list[str] = field(default_factory=list)
+    stretches: list[Stretch] = field(default_factory=list)
+    poll: Poll | None = None
+    minutes: int = 0
+    notes: list[str] = field(default_factory=list)
+    what_ifs: list[WhatIf] = field(default_factory=list)
+
+
+@dataclass
+class Lecture:
+    """Its first part is the title card, which the head of the file describes."""
+
+    path: Path
+    parts: list[Part]
+    point: str = ""
+    chapters: list[str] = field(default_factory=list)
+
+    @property
+    def title(self) -> str:
+        return self.parts[0].heading
+
+
+@contextmanager
+def at_line(path: Path, line: int) -> Iterator[None]:
+    """Add the place to an error."""
+    try:
+        yield
+    except (BadInput, BadPoll, BadText) as error:
+        raise BadInput(tr("{path}, line {line}: {error}", path=path, line=line, error=error)) from None
+
+
+def load_lecture(name: str) -> Lecture:
+    """A lecture by its name or its file. Raises BadInput."""
+    known = lecture_files()
+    if name not in known and not name.lower().endswith(SUFFIXES):
+        raise BadInput(tr("there is no lecture {name}; there are {names}", name=name, names=", ".join(known)))
+    path = known.get(name, Path(name))
+    return read_lecture(read_text(path), path)
+
+
+def read_lecture(text: str, path: Path) -> Lecture:
+    """Raises BadInput with the number of the line. Indentation means nothing, because editors and mail change it."""
+    _at_most(MOST_CHARACTERS, len(text), tr("characters in a lecture"))
+    tidy = (printable(" ".join(line.split())).replace("｜", "|") for line in text.split("\n"))
+    lines = [(number, line) for number, line in enumerate(tidy, 1) if line and not line.startswith("#")]
+    first, version = lines[0] if lines else (1, "")
+    with at_line(path, first):
+        if re.fullmatch(r"consensus-lab lecture ([2-9]|[1-9][0-9]+)", version):
+            raise BadInput(tr("this lecture has a newer format: update consensus-lab"))
+        if version != FIRST_LINE:
+            raise _expected(FIRST_LINE)
+    lecture = Lecture(path, [Part("card", first)])
+    for number, line in lines[1:]:
+        with at_line(path, number):
+            _add(lecture, number, line)
+    with at_line(path, first + 1):
+        if not lecture.title:
+            raise _expected("title: TEXT")
+    return lecture
+
+
+def _add(lecture: Lecture, number: int, line: str) -> None:
+    word, _, rest = line.partition(" ")
+    part = lecture.parts[-1]
+    if keyed := KEY.fullmatch(line):
+        _set(lecture, keyed[1].lower(), keyed[2])
+    elif word == "-":
+        if part.stretches:
+            raise BadInput(tr("only a card or a question has lines of text; use 'note:' here"))
+        part.lines.append(_short(rest))
+        _at_most(MOST_LINES, len(part.lines), tr("lines on a slide"))
+    elif word.lower() in KINDS:
+        lecture.parts.append(_part(word.lower(), number, rest))
+        _at_most(MOST_SLIDES, len(lecture.parts), tr("slides in a lecture"))
+    else:
+        allowed = suggest(word[:40], (*KINDS, "-", "minutes:", "note:", "what if:", "title:", "point:", "chapters:"))
+        raise BadInput(tr("a line cannot begin with '{word}'; {allowed}", word=word[:40], allowed=allowed))
+
+
+def _set(lecture: Lecture, key: str, text: str) -> None:
+    part = lecture.parts[-1]
+    if key == "minutes":
+        part.minutes = whole_number(key, text)
+    elif key == "note":
+        part.notes.append(text)
+    elif key == "what if":
+        if len(part.stretches) != 1:
+            raise BadInput(tr("'what if:' belongs to a story or a free board"))
+        question, at, keys, outcome = _fields(text, "what if: QUESTION | ROUND | KEYS | OUTCOME")
+        part.what_ifs.append(WhatIf(question, whole_number("ROUND", at), keys, outcome))
+    elif len(lecture.parts) > 1:
+        raise BadInput(tr("'{key}:' belongs before the first slide", key=key))
+    elif key == "title":
+        part.heading = _short(text)
+    elif key == "point":
+        lecture.point = text
+    else:
+        lecture.chapters = re.findall(r"[\w-]+", text)
+
+
+def _part(kind: str, line: int, text: str) -> Part:
+    if kind == "card":
+        return Part(kind, line, _short(text))
+    if kind == "ask":
+        poll = read_poll("|".join(map(_short, text.split("|"))))
+        return Part(kind, line, poll.question, poll=poll)
+    if kind == "free":
+        name, _, parameters = _fields(text, "free BOARD [NAME=VALUE, ...]")[0].partition(" ")
+        return Part(kind, line, stretches=[Stretch(name, 0, 0, read_parameters(parameters))])
+    form = f"{kind} " + " | ".join(["STORY [FIRST-LAST]"] * (1 if kind == "story" else 2))
+    found = filter(None, map(STRETCH.fullmatch, _fields(text, form)))
+    stretches = [Stretch(one[1], int(one[2]), int(one[3] or one[2])) if one[2] else Stretch(one[1]) for one in found]
+    return Part(kind, line, stretches=stretches)
+
+
+def _fields(text: str, form: str) -> list[str]:
+    fields = [each.strip() for each in text.split("|")]
+    if text.count("|") != form.count("|") or not all(fields):
+        raise _expected(form)
+    return fields
+
+
+def _short(text: str) -> str:
+    if not text:
+        raise BadInput(tr("the text is missing"))
+    _at_most(WIDEST, width_of(text.strip()), tr("columns in a line of a slide"))
+    return text
+
+
+def _at_most(limit: int, count: int, what: str) -> None:
+    if count > limit:
+        raise BadInput(tr("too many {what}: {count}, and the limit is {limit}", what=what, count=count, limit=limit))
+
+
+def _expected(form: str) -> BadInput:
+    return BadInput(tr("this line must read '{form}'", form=form))

@@ -1,0 +1,181 @@
+"""A lecture on the screen. Its stories are on the usual board, so every key of the board works in them.
+
+Cards, questions and pairs of runs lie on top of the board. Whatever the teacher does on the board besides moving
+through the story is a detour: there the clicker moves through the detour's rounds, until Escape ends it.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from textual.app import ComposeResult
+from textual.binding import Binding
+from textual.screen import ModalScreen
+
+from consensus_lab.board.lectures.reading import Part, load_lecture
+from consensus_lab.board.lectures.runs import Run, runs_of
+from consensus_lab.language.sentences import tr
+from consensus_lab.tui.board.canvas import Canvas
+from consensus_lab.tui.board.compare import TwoBoards
+from consensus_lab.tui.board.keys import LECTURE_GROUPS
+from consensus_lab.tui.board.sheet import MARGIN, Sheet
+from consensus_lab.tui.comparison import Comparison
+from consensus_lab.tui.opening import free_session, of_performance
+from consensus_lab.tui.quiz import VOTING_KEYS, Votes
+from consensus_lab.tui.screens.help import HelpDialog
+from consensus_lab.tui.session import Session
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.app import SteppingApp
+
+CARD = 74
+"""The width of a card."""
+
+
+class Talk:
+    """A lecture that is being given: the slide in sight, and the branches and votes of all slides."""
+
+    app: SteppingApp
+
+    def __init__(self, name: str) -> None:
+        """Raises BadInput."""
+        self.name, self.lecture = name, load_lecture(name)
+        self.runs, parts = runs_of(self.lecture), self.lecture.parts
+        self.sessions = [[_session(part, run) for run in runs] for part, runs in zip(parts, self.runs, strict=True)]
+        self.votes = {place: Votes(part.poll) for place, part in enumerate(parts) if part.poll}
+        self.place = self.clicks = 0  # the slide, and how far it has been played
+
+    @property
+    def last_click(self) -> int:
+        return max((len(run.rounds) - 1 for run in self.runs[self.place]), default=int(self.place in self.votes))
+
+    @property
+    def is_at_home(self) -> bool:
+        """Whether the board shows the run of this slide, or a branch of it."""
+        return self.sessions[self.place] == [self.app.model.session]
+
+    @property
+    def on_detour(self) -> bool:
+        model = self.app.rounds
+        is_on_course = self.is_at_home and (model.in_the_story or (model.session.free and model.at == 0))
+        return not (is_on_course or isinstance(self.app.screen, SlideScreen))
+
+    @property
+    def status(self) -> str:
+        return tr("slide {number}/{count}", number=self.place + 1, count=len(self.runs))
+
+    def click(self, by: int) -> bool:
+        """A key of the clicker. False if it moves through the rounds on the board, which does that itself."""
+        model, on_board = self.app.rounds, not isinstance(self.app.screen, SlideScreen)
+        if self.on_detour:
+            if by > 0 or model.at > (model.left_at + 1 if self.is_at_home else 0):
+                return False
+            self.resume()
+            return True
+        if on_board:
+            self.clicks = model.at - self.runs[self.place][0].rounds[0]
+            if model.asking:
+                return False
+        if self.clicks >= self.last_click if by > 0 else self.clicks <= 0:
+            self.turn(by, to_its_end=by < 0)
+            return True
+        self.clicks += by
+        return not on_board
+
+    def turn(self, by: int, to_its_end: bool = False) -> None:
+        """Go to another slide, or to the nearest that there is."""
+        place = max(0, min(self.place + by, len(self.runs) - 1))
+        if place != self.place:
+            self.place = place
+            self.clicks = self.last_click * to_its_end
+            self.show()
+
+    def resume(self) -> None:
+        """End a detour. Its branch is kept."""
+        if self.is_at_home and not self.app.model.session.free:
+            self.app.rounds.back_to_the_story()
+        else:
+            self.show()
+
+    def show(self) -> None:
+        app, sessions = self.app, self.sessions[self.place]
+        if len(sessions) == 1:
+            sessions[0].branch = sessions[0].branches[0]
+            app.change_to(sessions[0])
+            app.rounds.show(min(self.runs[self.place][0].rounds[0] + self.clicks, app.rounds.deck.last))
+            if isinstance(app.screen, SlideScreen):
+                app.pop_screen()
+            app.show()
+        elif isinstance(app.screen, SlideScreen):
+            app.screen.canvas.draw()
+        else:
+            app.push_screen(SlideScreen(self))
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        """A card, a question or two runs."""
+        runs, votes = self.runs[self.place], self.votes.get(self.place)
+        keys = votes.hint if votes and not self.clicks else tr("← → go on   [ ] slides   ? help   q leave")
+        foot = Sheet().say(f"{self.status}   {keys}", width, "grey")
+        if len(runs) == 2:
+            left, right = self.sessions[self.place]
+            boards = TwoBoards(Comparison(left, right), decks=[run.deck for run in runs])
+            boards.at, boards.stretches = self.clicks, [run.rounds for run in runs]
+            return boards.above(foot, width, height)
+        inner, room = min(width, CARD), height - len(foot.lines)
+        part = self.lecture.parts[self.place]
+        top = max(room - len(_card(part, votes, True, inner).lines), 0) // 2  # nothing jumps when the answer comes
+        sheet = Sheet().to(top).add(_card(part, votes, bool(self.clicks), inner).indented((width - inner) // 2))
+        sheet = sheet.to(max(room, sheet.written())).add(foot)
+        sheet.pinned = len(foot.lines)
+        return sheet
+
+
+def _session(part: Part, run: Run) -> Session:
+    session = free_session(run.performance.scenario) if part.kind == "free" else of_performance(run.performance)
+    session.source = run.source
+    session.load(len(run.deck.steps) + 1)
+    return session
+
+
+def _card(part: Part, votes: Votes | None, answered: bool, width: int) -> Sheet:
+    sheet = Sheet().say(part.heading, width, "amber" if votes else "blue", bold=True)
+    sheet.say("─" * (width - 2 * MARGIN), width, "faint")
+    for place, answer in enumerate(votes.answers(width - 2 * MARGIN) if votes else ()):
+        is_right = answered and votes is not None and place == votes.poll.right
+        sheet.add(Sheet([[]])).say(answer + " ✓" * is_right, width, "green" if is_right else "ink", bold=is_right)
+    for line in part.lines if answered or not votes else ():
+        sheet.add(Sheet([[]])).say(line, width, bold=True)
+    return sheet
+
+
+class SlideScreen(ModalScreen[None], inherit_bindings=False):
+    """Hides the board and its keys."""
+
+    DEFAULT_CLASSES = "board"
+    BINDINGS = [Binding(key.keys, key.action) for keys in LECTURE_GROUPS.values() for key in keys if key.action]
+    BINDINGS += [Binding(key, f"vote({key!r})") for key in VOTING_KEYS.split(",")]
+
+    def __init__(self, talk: Talk) -> None:
+        super().__init__()
+        self.talk, self.canvas = talk, Canvas(talk.sheet, talk.app.colours)
+
+    def compose(self) -> ComposeResult:
+        yield self.canvas
+
+    def action_click(self, by: int) -> None:
+        self.talk.click(by)
+        if self.app.screen is self:
+            self.canvas.draw()
+
+    def action_vote(self, key: str) -> None:
+        votes = self.talk.votes.get(self.talk.place)
+        if votes and not self.talk.clicks and votes.press(key):
+            self.canvas.draw()
+        elif key in ("space", "enter"):
+            self.action_click(1)
+
+    def action_scroll(self, by: int) -> None:
+        self.canvas.move(by)
+
+    def action_help(self) -> None:
+        self.app.push_screen(HelpDialog(LECTURE_GROUPS, ()))

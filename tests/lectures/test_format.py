@@ -1,0 +1,85 @@
+"""Lecture files as teachers write and save them, and the commands that take them."""
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.cli import main
+from consensus_lab.scenarios.catalogue import scenario_files
+
+HEAD = "consensus-lab lecture 1\ntitle: Monday\n"
+
+
+@pytest.fixture(autouse=True)
+def in_own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def command(*words):
+    return CliRunner().invoke(main, words)
+
+
+def notes_of(text, encoding="utf-8", file="a.lecture"):
+    Path(file).write_bytes(text.encode(encoding))
+    return command("play", file, "--notes")
+
+
+MISTAKES = {
+    "line 1: this line must read 'consensus-lab lecture 1'": "",
+    "line 1: this lecture has a newer format": "consensus-lab lecture 2\nvideo x",
+    "line 2: this line must read 'title: TEXT'": "consensus-lab lecture 1\ncard A",
+    "line 5: a line cannot begin with 'crad'": HEAD + "\n# a comment\ncrad A",
+    "line 3: the text is missing": HEAD + "card",
+    "line 3: there is no scenario": HEAD + "story ping/answerd",
+    "line 3: ping/answered has the rounds 0-4": HEAD + "story ping/answered 2-5",
+    "line 3: ping/answer-lost has the rounds 0-4": HEAD + "story ping/answer-lost 3-2",
+    "line 3: this line must read 'beside STORY": HEAD + "beside ping/answered",
+    "line 3: a question has 2 to 9 answers": HEAD + "ask Why? | a | b",
+    "line 3: the cast of ping takes": HEAD + "free ping servers=3",
+    "line 3: a cast's parameter is written": HEAD + "free paxos 5",
+    "line 3: minutes must be a whole number": HEAD + "minutes: 1.5",
+    "line 3: a 'what if:' names a round": HEAD + "story ping/answered 2\nwhat if: A | 1 | c | B",
+    "line 4: 'title:' belongs before": HEAD + "card A\ntitle: B",
+    "line 8: too many lines": HEAD + "- a\n" * 6,
+    "line 3: too many columns": HEAD + "card " + "字" * 66,
+    "line 102: too many slides": HEAD + "card A\n" * 100,
+    "too many characters": HEAD + "\n" * 100_000,
+}
+
+
+@pytest.mark.parametrize("message", MISTAKES)
+def test_a_mistake_is_reported_with_its_line(message):
+    result = notes_of(MISTAKES[message])
+    assert result.exit_code == 2
+    assert message in " ".join(result.output.split())
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32"])
+def test_a_file_from_windows_and_a_chinese_keyboard_reads_like_a_clean_one(encoding):
+    clean = HEAD + "ask 谁？ | *我 | 你\n  note: 好\n"
+    typed = clean.replace("\n", " \r\n").replace("|", "｜").replace("  note: ", "\t\u3000Note：")
+    assert "**✓ 我**" in notes_of(typed, encoding, "A.LECTURE.txt").output == notes_of(clean).output
+    assert "line 3" in notes_of(clean, "gbk").output
+
+
+def test_a_scenario_is_found_from_the_folder_of_the_lecture():
+    Path("week 1").mkdir()
+    Path("week 1/my story.txt").write_bytes(scenario_files()["ping/request-lost"].read_bytes())
+    assert "Ask in round 2" in notes_of(HEAD + "story my story.txt 1-3", file="week 1/a.lecture").output
+
+
+def test_a_new_lecture_has_notes_and_is_never_overwritten():
+    assert command("new", "lecture", "第 1 讲").exit_code == 0
+    assert command("new", "lecture", "第 1 讲", "--from", "lecture/zab").exit_code == 2
+    assert "Minutes 13-18" in command("play", "第-1-讲.lecture", "--notes").output
+    assert command("new", "lecture", "../up").exit_code == 2
+    command("new", "lecture", "copy", "--from", "lecture/zab")
+    assert load_lecture("copy.lecture").parts == load_lecture("lecture/zab").parts
+
+
+@pytest.mark.parametrize("words", ["lecture/paxos", "paxos --notes", "lecture/zab --step 3", "gone.lecture"])
+def test_a_command_that_does_not_fit_is_refused(words):
+    result = command("play", *words.split())
+    assert (result.exit_code, "lecture" in result.output) == (2, True)

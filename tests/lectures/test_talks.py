@@ -1,0 +1,108 @@
+"""The lectures of the course, given on a screen of 80x24."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+from textual import events
+
+from consensus_lab.board.lectures import lecture_files
+from consensus_lab.board.lectures.notes import questions
+from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.cli.new import filled
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.site.sources import SOURCES
+from consensus_lab.tui.opening import open_session
+from tests.tui.screens import nothing_is_ready, on_screen, running, screen_text
+from tests.tui.test_board_screen import SMALL, burst
+
+OUTCOMES = tomllib.loads(Path(__file__).with_name("what_ifs.toml").read_text("utf-8"))
+KEYS = {"→": "right", "⏎": "enter", ":": "colon"}
+each_lecture = pytest.mark.parametrize("name", lecture_files())
+
+
+def shape(part):
+    poll, keys = part.poll and (len(part.poll.answers), part.poll.right), [each[1:3] for each in part.what_ifs]
+    return part.kind, part.stretches, part.minutes, len(part.lines), len(part.notes), poll, keys
+
+
+@each_lecture
+def test_both_languages_have_the_same_45_minutes_and_are_in_the_manual(name):
+    english = load_lecture(name)
+    with speaking("zh"):
+        chinese = load_lecture(name)
+    assert [*map(shape, english.parts), english.chapters] == [*map(shape, chinese.parts), chinese.chapters]
+    assert sum(part.minutes for part in english.parts) == 45
+    assert len({each.name for part in english.parts if part.kind != "free" for each in part.stretches}) <= 6
+    for folder, lecture in (("pages", english), ("zh", chinese)):
+        row = f"| [{lecture.title}]({name.replace('/', '-')}.md) | {lecture.point} |"
+        assert row in (SOURCES / folder / "lectures.md").read_text("utf-8")
+        assert all((SOURCES / folder / f"{page}.md").exists() for page in lecture.chapters)
+
+
+async def press(app, *keys):
+    """All that the screen then has to show, which may be more than its 24 lines."""
+    for key in keys:
+        app.post_message(events.Key(key, key if len(key) == 1 else None))
+        await nothing_is_ready()
+    return app.screen.canvas.make(*SMALL).plain()
+
+
+@pytest.mark.long
+@pytest.mark.sample(every=11)
+@pytest.mark.parametrize("language", ["en", "zh"])
+@each_lecture
+@on_screen
+async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, language):
+    with speaking(language):
+        async with running(open_session(), SMALL, view="board") as (app, _):
+            app.open(name)
+            talk, seen = app.talk, [await press(app)]
+            while (shown := await press(app, "pagedown")) != seen[-1]:
+                assert len(shown.splitlines()) <= 24, shown
+                seen.append(shown)
+            asked = sum(map(len, map(questions, talk.lecture.parts, talk.runs))) + len(talk.votes)
+            places = sum(max((len(run.rounds) for run in runs), default=1) for runs in talk.runs)
+            assert len(seen) == places + asked
+            assert await press(app, *["pageup"] * len(seen)) == seen[0]
+
+
+@pytest.mark.long
+@each_lecture
+@on_screen
+async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
+    async with running(open_session(), SMALL, view="board") as (app, _):
+        app.open(name)
+        talk, parts = app.talk, app.talk.lecture.parts
+        assert sum(map(len, map(questions, parts, talk.runs))) + len(talk.votes) >= 3
+        for place, what_if in [(place, each) for place, part in enumerate(parts) for each in part.what_ifs]:
+            await nothing_is_ready()
+            talk.turn(place - talk.place)
+            app.rounds.show(what_if.at)
+            for typed, key in re.findall(r'"(.*?)"|(\S+)', what_if.keys):
+                shown = await press(app, *(typed or [KEYS.get(key, key)]))
+            told = " ".join([*map(app.rounds.deck.sentence, range(what_if.at + 1, app.rounds.at + 1)), shown])
+            for words in OUTCOMES[what_if.question]:
+                assert (words.removeprefix("!") in told) != words.startswith("!"), (what_if, words, told)
+            await press(app, "escape")
+            assert (talk.place, app.rounds.at, talk.on_detour) == (place, what_if.at, False)
+
+
+@pytest.mark.long
+@on_screen
+async def test_every_detour_leads_back(tmp_path):
+    file = tmp_path / "own.lecture"
+    file.write_text(filled("lecture.txt", {}), "utf-8")
+    async with running(open_session(), SMALL, view="start") as (app, pilot):
+        await burst(app, pilot, "left", "left", "4", "enter")
+        assert "Paxos I: inventing it" in screen_text(app)
+        app.open(str(file))
+        before = await press(app, *["pagedown"] * 4)
+        for keys in ("c 2 pagedown pageup pageup", "n 1 escape", "e e", "o home enter escape", "R escape"):
+            await burst(app, pilot, *keys.split())
+            assert await press(app) == before, keys
+        question = await press(app, "right_square_bracket", "right_square_bracket", "3", "3", "c")
+        assert "2 █" in question
+        assert "look the same" not in question
+        assert "look the same" in await press(app, "space")
