@@ -27,14 +27,13 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/code.css, player/lesson/lesson.css]
+extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
   - player/access.js
   - player/lesson/storage.js
   - player/course.js
-  - player/slides.js
   - player/story.js
   - player/geometry.js
   - player/diagram.js
@@ -57,6 +56,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/player.js
   - player/links.js
   - player/playground.js
+  - player/slides.js
   - player/home.js
   - player/shell.js
   - player/practise.js
@@ -164,3 +164,5 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
   - Teaching:
       - For teachers: teaching.md
       - Problem sheets: problems.md
+      - Lectures:
+          - Overview: lectures.md

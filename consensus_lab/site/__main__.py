@@ -20,7 +20,9 @@ def main(arguments: list[str]) -> int:
     try:
         addresses = Addresses(asked.url, asked.edit, asked.repository or known_address())
         own = own_lessons(asked.lesson)
-        lacking = build(Path(asked.folder), addresses=addresses, only=asked.only, own=own, book=asked.book)
+        lacking = build(
+            Path(asked.folder), addresses=addresses, only=asked.only, lectures=asked.lecture, own=own, book=asked.book
+        )
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -42,6 +44,7 @@ def options() -> argparse.ArgumentParser:
     add("--repository", default="", metavar="ADDRESS", help="for the install lines; by default where this came from")
     add("--lesson", action="append", type=Path, default=[], metavar="FOLDER", help="a lesson of your own; repeatable")
     add("--book", action="store_true", help="also print the chapters as book.pdf; it needs Chrome or Chromium")
+    add("--lecture", action="append", default=[], metavar="FILE", help="a lecture of your own; repeatable")
     add("--whole", action="store_true", help="fail if the site lacks a part, such as Python for the browser")
     add("--only", nargs="+", default=(), metavar="PAGE", help="a quick preview of these pages, such as paxos")
     return parser

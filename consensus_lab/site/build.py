@@ -19,6 +19,7 @@ from consensus_lab.site.generators import blank_other_pages, mkdocs, zensical
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.home import add_to_map
 from consensus_lab.site.laboratory import add_laboratory, npm_package
+from consensus_lab.site.lectures import add_lectures, with_lectures
 from consensus_lab.site.pages import expand_pages
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.publishing.repository import fill_in_address
@@ -40,6 +41,7 @@ def build(
     only: Collection[str] = (),
     own: Sequence[Lesson] = (),
     book: bool = False,
+    lectures: Sequence[str] = (),
 ) -> list[str]:
     """Make the whole site in `target`, which is new, empty or an older build. Returns sentences on what it lacks.
 
@@ -54,16 +56,16 @@ def build(
         copy, new = Path(aside, "site"), Path(aside, "built")
         shutil.copytree(sources, copy)
         fill_in_address(copy, addresses.repository)
-        _write_english(copy / "pages", only, own)
+        _write_english(copy / "pages", only, own, lectures)
         fonts = add_fonts(copy / "pages" / "fonts")
         config = copy / "mkdocs.yml"
-        settings = addresses.configure(config.read_text(encoding="utf-8"))
+        settings = with_lectures(addresses.configure(config.read_text(encoding="utf-8")), lectures)
         config.write_text(with_menu(settings, own), encoding="utf-8")
         builds = {config: new}
         with ThreadPoolExecutor() as pool:
             english = pool.submit(mkdocs, config, new, not only)  # it runs while the Chinese boards are drawn
             if (copy / CHINESE).is_dir():
-                chinese = add_edition(copy, CHINESE, settings, sources, only, own)
+                chinese = add_edition(copy, CHINESE, settings, sources, only, own, lectures)
                 builds[chinese] = Path(aside) / CHINESE
                 mkdocs(chinese, builds[chinese], not only)
             english.result()
@@ -80,12 +82,13 @@ def build(
     return [sentence for sentence in lacking if sentence]
 
 
-def _write_english(pages: Path, only: Collection[str], own: Sequence[Lesson]) -> None:
+def _write_english(pages: Path, only: Collection[str], own: Sequence[Lesson], lectures: Sequence[str]) -> None:
     for file, text in handout_pages(own).items():
         (pages / file).write_text(text, encoding="utf-8")
     add_to_map(pages / "index.md", own)
     blank_other_pages(pages, only)
     expand_pages(pages)
+    add_lectures(pages, only, lectures)
     tag_pages(pages.parent / "search.en.yml", pages)
     write_lessons(pages, own, only)
     (pages / FOLDER).mkdir(exist_ok=True)

@@ -20,6 +20,7 @@ from consensus_lab.site.front_matter import with_entry
 from consensus_lab.site.generators import blank_other_pages
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.home import add_to_map
+from consensus_lab.site.lectures import add_lectures
 from consensus_lab.site.pages import expand_pages, stories_in
 from consensus_lab.site.workbench.data import write_lessons
 
@@ -30,7 +31,13 @@ SEPARATOR = r"[\s\u200b\u3000\-、。，．？！；：（）“”/]+"
 
 
 def add_edition(
-    copy: Path, code: str, config: str, sources: Path, only: Collection[str] = (), own: Sequence[Lesson] = ()
+    copy: Path,
+    code: str,
+    config: str,
+    sources: Path,
+    only: Collection[str],
+    own: Sequence[Lesson],
+    lectures: Sequence[str],
 ) -> Path:
     """Write the pages of a language and their configuration into the copy of the site. Returns the configuration.
 
@@ -55,6 +62,7 @@ def add_edition(
         words = json.dumps(_words(code, stories_in(pages)), ensure_ascii=False, separators=(",", ":"))
         (pages / "words.js").write_text(f"window.ConsensusLab = {{words:{words}}};\n", encoding="utf-8")
         expand_pages(pages)
+        add_lectures(pages, only, lectures)
         write_lessons(pages, own, only)
         settings = configured(yaml.safe_load(with_menu(config, own)), code)
     index = copy / f"search.{code}.yml"

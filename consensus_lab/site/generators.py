@@ -41,7 +41,7 @@ def zensical(config: Path, target: Path) -> None:
 def blank_other_pages(folder: Path, only: Collection[str]) -> None:
     """For a quick preview: leave only a title of the pages that are not named. Without names, all pages stay."""
     pages = {page.stem: page for page in folder.glob("*.md")}
-    if unknown := sorted(set(only) - set(pages)):
+    if unknown := sorted(name for name in only if name not in pages and not name.startswith("lecture-")):
         raise BuildFailed(f"there is no page {unknown[0]}; a page is named like its file, without .md")
     for name, page in pages.items():
         if only and name not in only:

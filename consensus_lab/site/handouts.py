@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.board.lectures import lecture_files
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lessons
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
@@ -16,6 +17,7 @@ from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
 from consensus_lab.site.guides import FENCED, whole_handout
+from consensus_lab.site.lectures import with_lectures
 from consensus_lab.site.page_frame import OPENING
 from consensus_lab.site.sources import SOURCES
 
@@ -73,7 +75,7 @@ def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
         here = [find_lesson(found["name"])] if found["name"] else others
         return "".join(f"{found['indent']}- {json.dumps('✎ ' + one.title)}: lesson-{one.short}.md\n" for one in here)
 
-    return PLACE.sub(entries, with_numbers(config))
+    return with_lectures(PLACE.sub(entries, with_numbers(config)), lecture_files())
 
 
 def number_of(lesson: Lesson) -> int:

@@ -24,6 +24,7 @@ from consensus_lab.problems.catalogue import CHAPTERS
 from consensus_lab.site.chapters import above_title
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.front_matter import FRONT, body_of, metadata_of
+from consensus_lab.site.lectures import slides_links
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 OPENING = "<!-- opening -->"
@@ -49,10 +50,11 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
         raise BuildFailed(f"{page}: {'; '.join(missing) or 'there is no title'}")
     head, body = rest[: title.end()], rest[title.end() :].rstrip("\n")
     before, _, after = body.rpartition(OPENING)
-    return f"{front[0]}{above_title(name)}{head}{before}{opening(metadata, titles)}{after}\n\n{closing(metadata, name)}"
+    goals = opening(metadata, titles, name)
+    return f"{front[0]}{above_title(name)}{head}{before}{goals}{after}\n\n{closing(metadata, name)}"
 
 
-def opening(metadata: Mapping[str, Any], titles: Mapping[str, str]) -> str:
+def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], name: str) -> str:
     """Above the text: goals, time, and what to know before."""
     known = tr(" and ").join(f"[{titles[page]}]({page}.md)" for page in metadata.get("before", ()))
     read = tr("**Read before**: {pages}.", pages=known) + " " if known else ""
@@ -60,8 +62,7 @@ def opening(metadata: Mapping[str, Any], titles: Mapping[str, str]) -> str:
     return (
         '\n<div class="course-opening" markdown>\n\n'
         f"**{metadata.get('lead') or tr('After this page you can')}**\n\n{goals}\n"
-        f"{time(metadata['minutes'])} {read}"
-        f'<button type="button" class="course-slides">{tr("Slides")}</button>\n\n</div>\n'
+        f"{time(metadata['minutes'])} {read}{slides_links(name)}\n\n</div>\n"
     )
 
 

@@ -22,7 +22,7 @@ from consensus_lab.site.page_frame import framed
 from consensus_lab.site.promises import invariant_list, judged_history
 from consensus_lab.site.public_api import public_names
 from consensus_lab.site.recordings import recorded
-from consensus_lab.site.reference import command_list, kernel_reference
+from consensus_lab.site.reference import cast_list, command_list, kernel_reference
 from consensus_lab.site.shell_figure import shell_figure
 from consensus_lab.site.statechart import statechart
 from consensus_lab.site.tables.concurrency import concurrency_table
@@ -50,6 +50,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "playground": playground,  # the free BOARD with which it opens
     "cluster": cluster_figure,
     "map": path_map,  # a PATH of the course, as the menu names it
+    "casts": cast_list,
     "commands": command_list,
     "kernel": kernel_reference,
     "api": api_reference,  # a GROUP of the calls of ZooKeeper's client

@@ -15,6 +15,9 @@ from types import ModuleType
 
 from consensus_lab import kernel
 from consensus_lab.kernel import client
+from consensus_lab.kernel.cast import cast_words
+from consensus_lab.scenarios.catalogue import protocol, protocols
+from consensus_lab.scenarios.free.boards import VARIANTS
 from consensus_lab.site.errors import BuildFailed
 
 AS_INSTALLED = "from consensus_lab.cli import main; main(prog_name='consensus-lab')"
@@ -24,6 +27,19 @@ def command_list() -> str:
     """Every command with the text of its `--help`."""
     verbs = _listed(help_text())
     return "\n".join(part for verb in verbs for part in _command(verb))
+
+
+def cast_list() -> str:
+    """The parameters of each protocol's cast, with their defaults and its docstring."""
+    entries = []
+    for name in protocols():
+        make, offered = protocol(name).cast, VARIANTS.get(name, {})
+        defaults = cast_words({word: each.default for word, each in inspect.signature(make).parameters.items()})
+        choices = {word: f" ({texts.replace(' ', ', ')})" for word, texts in offered.items()}
+        words = (f"`{word}={text}`".replace("=None", "") + choices.get(word, "") for word, text in defaults)
+        told = " ".join(make.__doc__.split()).partition(" Raises ")[0]
+        entries.append(f"**{name}**\n:   {', '.join(words)}\n:   {told}\n")
+    return "\n".join(entries)
 
 
 def _command(*verb: str) -> Iterator[str]:

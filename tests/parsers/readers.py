@@ -9,9 +9,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from consensus_lab.board.lectures.reading import read_lecture
+from consensus_lab.cli.new import TEMPLATES
 from consensus_lab.grading.class_list import read_class_list
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
+from consensus_lab.scenarios.user_files import decoded
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting
@@ -141,6 +144,12 @@ def read_class(data: bytes) -> None:
         assert all(student.name for student in read_class_list(Path(folder, "class.csv")))
 
 
+def read_slides(data: bytes) -> None:
+    with suppress(BadInput):
+        lecture = read_lecture(decoded(data, "replace"), Path("any.lecture"))
+        assert all(part.heading or len(part.stretches) == 1 + (part.kind == "beside") for part in lecture.parts)
+
+
 def serve(data: bytes) -> None:
     """A client that has a session says these bytes; the server answers, or closes, and serves the next client."""
     service = Service()
@@ -163,5 +172,6 @@ READERS = {
     "zoo.cfg": Reader([SETTINGS], read_settings),
     "jaas.conf": Reader([PASSWORDS], read_passwords),
     "class-list": Reader([b'Student,ID,Email\r\n"Lovelace, Ada",17,ada@example.org\r\n'], read_class),
+    "lecture": Reader([(TEMPLATES / "lecture.txt").read_bytes()], read_slides),
     "server": Reader([framed(request) for request in REQUESTS], serve),
 }

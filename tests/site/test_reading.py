@@ -85,31 +85,6 @@ def test_a_ticked_page_stays_ticked(browser, address):
     assert browser.find_element(By.CSS_SELECTOR, "input[data-page]").is_selected()
 
 
-SLIDE = """
-  const [done] = arguments, article = document.querySelector(".md-content__inner");
-  requestAnimationFrame(() => requestAnimationFrame(() => {
-    const shown = [...article.children].filter((each) => each.checkVisibility());
-    const bottom = Math.max(...shown.map((each) => each.getBoundingClientRect().bottom));
-    const told = [document.querySelector(".slide-bar output").textContent, shown.length, bottom <= innerHeight];
-    document.dispatchEvent(new KeyboardEvent("keydown", { key: "PageDown" }));
-    done(told);
-  }));
-"""
-
-
-def test_every_slide_fits_the_window(browser, address):
-    look(browser, width=1280, height=720)
-    browser.get(address + "sessions.html")
-    browser.execute_script("document.querySelector('.course-slides').click()")
-    count = int(browser.find_element(By.CSS_SELECTOR, ".slide-bar output").text.partition("/")[2])
-    assert count > 10
-    for number in range(1, count + 1):
-        place, parts, fits = browser.execute_async_script(SLIDE)
-        assert (place, parts > 0, fits) == (f"{number} / {count}", True, True)
-    browser.find_elements(By.CSS_SELECTOR, ".slide-bar button")[-1].click()
-    assert browser.find_elements(By.CSS_SELECTOR, ".slide-hidden, .slide-bar") == []
-
-
 def test_long_lines_of_code_fit_the_page_and_are_copied_as_they_are(browser, address):
     browser.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
     browser.get(address + "guarantees.html")

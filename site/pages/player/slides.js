@@ -1,86 +1,152 @@
-// Slides: a page in parts that each fit the window, for a lecture. Page Up and Page Down move, Escape ends.
+// The slides of a lecture, from the data of consensus_lab/site/lectures.py. Two keys lead through all cards, rounds and
+// questions. The address holds the place, as #slide-4 or #slide-4.2, so that a reload in the hall loses nothing.
 (function (lab) {
   "use strict";
 
-  const BAR = 40; // the height of the buttons below a slide
-  const LARGEST = 1.6; // text is enlarged up to this factor
-  let article, bar, slides = [], at = 0;
+  const start = document.querySelector(".lecture");
+  if (!start) return;
+  const MOVES = { ArrowRight: 1, ArrowDown: 1, PageDown: 1, " ": 1, ArrowLeft: -1, ArrowUp: -1, PageUp: -1 };
+  const hall = lab.element("dialog", "hall"), stage = lab.element("div", "slide"), bar = lab.element("div", "slide-bar");
+  const count = lab.element("output"), aside = lab.element("div", "slide-detour md-typeset");
+  const whatIf = lab.action("", lab.tr("What if …? (w)"), () => (detour ? show() : branchOff()));
+  let slides, loading, detour, at = 0, click = 0;
 
-  const isHeading = (element) => element.matches("h1, h2, h3");
-  const isFigure = (element) => element.matches("figure, .home");
-  const room = () => innerHeight - BAR - 1;
+  // All pictures are fetched first, so that no click has to wait for the network.
+  async function load() {
+    const parts = await lab.fetchStory("lecture", start.dataset.file);
+    await Promise.all(parts.flatMap((part) => part.runs).map(async (run) => { run.deck ??= await lab.fetchRounds(run.story, run.file); }));
+    slides = parts.map((part) => ({ ...part, clicks: clicksOf(part) }));
+  }
 
-  // A slide begins at each heading, and where the window is full. A figure stands alone. A slide that goes on with
-  // a section shows its heading again.
-  function gather() {
-    const found = [];
-    let top = 0, heading;
-    for (const element of [...article.children].filter((each) => each.getClientRects().length)) {
-      const last = found.at(-1), box = element.getBoundingClientRect();
-      const isFull = (box.bottom - top) * zoomFor(0) > room() - 100;
-      const begins = !last || (!last.every(isHeading) && (isHeading(element) || isFigure(element) || last.some(isFigure) || isFull));
-      if (begins) { found.push(heading && !isHeading(element) ? [heading] : []); top = box.top; }
-      if (isHeading(element)) heading = element;
-      found.at(-1).push(element);
+  // As on the screen, a story's question takes a click of its own, and the next narration answers it.
+  function clicksOf({ poll, runs }) {
+    if (!runs.length) return poll ? [{}, { answered: true }] : [{}];
+    const length = Math.max(...runs.map((run) => run.places.length)), clicks = [];
+    for (let index = 0, asked; index < length; index++) {
+      const { question, narration } = roundOf(runs[0], index);
+      clicks.push({ index, answer: narration && asked?.answers[asked.right] });
+      if (narration) asked = null;
+      if (question && runs.length === 1 && index < length - 1) clicks.push({ index, question: asked = question });
     }
-    return found;
+    return clicks;
   }
 
-  // Text is as large as the width allows, up to a limit. What is too high for the window is made smaller.
-  function zoomFor(height) {
-    return Math.min(LARGEST, Math.max(1, innerWidth / 900), room() / height);
+  function roundOf({ deck, places }, index) { return deck.rounds[places[index] ?? places.at(-1)]; }
+
+  function answers({ answers, right }, answered) {
+    const list = lab.element("ol", "slide-answers");
+    list.append(...answers.map((text, place) => lab.element("li", answered && place === right ? "slide-right" : "", text)));
+    return list;
   }
 
-  // A figure changes its height when it loads and when it is taken over, and so does an answer that is opened.
-  function fit() {
-    if (!slides.length) return;
-    article.style.zoom = 1;
-    article.style.zoom = zoomFor(article.getBoundingClientRect().height);
-    for (let tries = 0; tries < 20 && article.getBoundingClientRect().height > room(); tries++) article.style.zoom *= 0.97;
-  }
-  const sizes = new ResizeObserver(() => requestAnimationFrame(fit));
-
-  function show(next) {
-    at = Math.min(Math.max(next, 0), slides.length - 1);
-    for (const element of slides.flat()) element.classList.toggle("slide-hidden", !slides[at].includes(element));
-    bar.querySelector("output").textContent = `${at + 1} / ${slides.length}`;
-    fit();
-    scrollTo(0, 0);
+  function card({ heading, lines, poll }, { answered }) {
+    const made = lab.element("div", `slide-card${poll ? " slide-asks" : ""}${at ? "" : " slide-title"}`);
+    made.append(lab.element("h2", "", heading), poll ? answers(poll, answered) : "");
+    made.append(...lines.map((line) => lab.element("p", poll && !answered ? "slide-later" : "", line)));
+    return made;
   }
 
-  function begin() {
-    article = document.querySelector(".md-content__inner");
-    document.body.classList.add("slides");
-    slides = gather();
-    bar = lab.element("div", "slide-bar");
-    bar.append(button(lab.tr("Previous slide"), () => show(at - 1)), lab.element("output", ""));
-    bar.append(button(lab.tr("Next slide"), () => show(at + 1)), button(lab.tr("End the slides"), end));
-    document.body.append(bar);
-    sizes.observe(article);
-    show(0);
+  function board(run, { index, question, answer }, alone) {
+    const round = roundOf(run, index), made = lab.element("div", "slide-run");
+    const picture = lab.element("div", "slide-picture"), words = lab.element("div", "slide-words");
+    picture.innerHTML = round[alone && innerWidth > innerHeight ? "wide" : "narrow"];
+    if (question) words.append(lab.element("p", "slide-question", question.question), answers(question));
+    else {
+      const first = round === run.deck.rounds[0] && round.narration;
+      words.append(answer ? lab.element("p", "slide-right", answer) : lab.element("p", "slide-sentence", first || round.sentence));
+      if (alone && !first) words.append(lab.element("p", "", round.narration));
+    }
+    made.append(lab.element("h2", "", run.title), picture, words);
+    return made;
   }
 
-  function button(words, onclick) {
-    return Object.assign(lab.element("button", "", words), { type: "button", onclick });
+  function show() {
+    const slide = slides[at], now = slide.clicks[click], alone = slide.runs.length === 1;
+    setDetour(null);
+    stage.replaceChildren(...(slide.runs.length ? slide.runs.map((run) => board(run, now, alone)) : [card(slide, now)]));
+    for (const text of stage.querySelectorAll(".slide-card, .slide-words")) {
+      for (let size = 95; size > 30 && text.scrollHeight > text.clientHeight + 1; size -= 5) text.style.fontSize = `${size}%`;
+    }
+    count.textContent = `${at + 1} / ${slides.length}${alone ? ` · ${lab.tr("Round")} ${slide.runs[0].places[now.index]}` : ""}`;
+    whatIf.hidden = !(alone && slide.runs[0].figure);
+    if (!bar.querySelector(":focus-visible")) stage.focus();
+    try { history.replaceState(null, "", `#slide-${at + 1}${click ? `.${click}` : ""}`); } catch { /* Safari limits the rate */ }
   }
 
-  function end() {
-    const shown = slides[at].at(-1);
-    for (const element of slides.splice(0).flat()) element.classList.remove("slide-hidden");
-    sizes.disconnect();
-    bar.remove();
-    article.style.zoom = "";
-    document.body.classList.remove("slides");
-    shown.scrollIntoView({ block: "center" });
+  function go(slide, clicks = 0) {
+    at = Math.min(Math.max(slide, 0), slides.length - 1);
+    click = Math.min(clicks, slides[at].clicks.length - 1);
+    show();
   }
 
-  document.addEventListener("keydown", (event) => {
-    if (!slides.length) return;
-    const step = { PageDown: 1, PageUp: -1 }[event.key];
-    if (event.key === "Escape") end();
-    if (step) { event.preventDefault(); show(at + step); }
+  function move(by) {
+    if (detour) detour.ready.then(() => detour?.act(by > 0 ? "step" : "back"));
+    else if (slides[at].clicks[click + by]) go(at, click + by);
+    else if (slides[at + by]) go(at + by, by > 0 ? 0 : Infinity);
+  }
+
+  function setDetour(player) {
+    detour = player;
+    aside.replaceChildren(player?.closest("figure") ?? "");
+    aside.hidden = !(stage.hidden = Boolean(player));
+    whatIf.textContent = player ? lab.tr("Back to the lecture (Esc)") : lab.tr("What if …? (w)");
+  }
+
+  // The figure of the chapter or of the playground, taken over at the round in sight.
+  async function branchOff() {
+    if (whatIf.hidden) return;
+    const { runs: [run], clicks } = slides[at], template = Object.assign(lab.element("template"), { innerHTML: run.figure });
+    const player = template.content.querySelector("trace-player");
+    template.content.querySelectorAll(".story-picture").forEach((poster) => poster.remove());
+    if (run.data) player.given = [run.data, run.deck];
+    setDetour(player);
+    await player.ready;
+    if (detour !== player) return;
+    player.goRound(run.places[clicks[click].index]);
+    player.focusPicture();
+    player.laboratory.take(run.start);
+  }
+
+  function fullScreen() {
+    if (document.fullscreenElement) document.exitFullscreen(); else hall.firstChild.requestFullscreen?.();
+  }
+
+  function key(event) {
+    event.stopPropagation(); // the theme has keys of its own
+    const { target } = event, types = target.closest("input, select, textarea, [contenteditable]") && !/^(Page|Esc)/.test(event.key);
+    if (types || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
+    if (event.key === " " && target.closest("button, summary")) return;
+    const others = detour ? { escape: show } : {
+      "]": () => go(at + 1), "[": () => go(at - 1), home: () => go(0), end: () => go(Infinity), w: branchOff, f: fullScreen,
+    };
+    const act = event.key in MOVES ? () => move(MOVES[event.key]) : others[event.key.toLowerCase()];
+    if (act) { event.preventDefault(); act(); }
+  }
+
+  async function follow() {
+    const [, slide, clicks = 0] = /^#slide-(\d+)(?:\.(\d+))?$/.exec(location.hash) || [];
+    if (!slide) return hall.close();
+    try { await (loading ??= load()); } catch (error) { loading = null; return start.append(` ${error.message}`); }
+    if (!hall.open) hall.showModal();
+    go(slide - 1, Number(clicks));
+    stage.focus();
+  }
+
+  Object.assign(stage, { tabIndex: -1, ariaLive: "polite" });
+  hall.ariaLabel = document.title;
+  bar.append(lab.action("", lab.tr("Back"), () => move(-1)), lab.action("", lab.tr("Next"), () => move(1)), count, whatIf,
+    lab.action("", lab.tr("Full screen (f)"), fullScreen), lab.action("", lab.tr("End the slides"), () => hall.close()));
+  hall.appendChild(lab.element("div")).append(stage, aside, bar); // a dialog itself cannot fill the screen
+  hall.addEventListener("close", () => {
+    setDetour(null);
+    if (document.fullscreenElement) document.exitFullscreen();
+    if (location.hash.startsWith("#slide-")) history.replaceState(null, "", location.pathname);
   });
-
-  addEventListener("resize", fit);
-  document.addEventListener("click", ({ target }) => { if (target.closest?.(".course-slides") && !slides.length) begin(); });
+  document.body.append(hall);
+  document.addEventListener("keydown", (event) => { if (hall.open) key(event); });
+  start.prepend(lab.action("md-button md-button--primary", lab.tr("Show the slides"), () => { location.hash = `slide-${at + 1}.${click}`; }),
+    lab.action("md-button", lab.tr("Print the notes"), () => print()));
+  addEventListener("hashchange", follow);
+  addEventListener("resize", () => { if (hall.open && !detour) show(); });
+  follow();
 })(window.ConsensusLab = window.ConsensusLab || {});

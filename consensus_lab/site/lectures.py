@@ -1,0 +1,84 @@
+"""A page for each lecture: its notes, and the data from which `player/slides.js` makes its slides."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterable
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.board.lectures import lecture_files
+from consensus_lab.board.lectures.notes import notes
+from consensus_lab.board.lectures.reading import Part, load_lecture
+from consensus_lab.board.lectures.runs import Run, runs_of
+from consensus_lab.board.svg.export import export_deck
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.export import export
+from consensus_lab.scenarios.free.boards import FREE_BOARDS, size_of
+from consensus_lab.site.descriptions import described
+from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, performed, playground
+from consensus_lab.site.front_matter import with_entry
+
+
+def page_of(name: str) -> str:
+    return "lecture-" + "own-" * (name not in lecture_files()) + re.sub(r"\W", "-", Path(name).stem)
+
+
+def quoted(text: str) -> str:
+    """Text that neither Markdown nor HTML reads as markup."""
+    return re.sub(r"[\\`*_{}\[\]<>&|#~]", lambda found: f"&#{ord(found[0])};", text)
+
+
+def with_lectures(config: str, names: Iterable[str]) -> str:
+    """The configuration of mkdocs with these lectures below their manual page."""
+    entries = [f"- {json.dumps(quoted(load_lecture(name).title))}: {page_of(name)}.md\n" for name in names]
+    return re.sub(r"( +)- .*: lectures\.md\n", lambda found: found[1].join([found[0], *entries]), config)
+
+
+def slides_links(chapter: str) -> str:
+    pages = [page_of(name) for name in lecture_files() if chapter in load_lecture(name).chapters]
+    words = {page: tr("Slides") + f" {number}" * (len(pages) > 1) for number, page in enumerate(pages, 1)}
+    return " ".join(f"[{words[page]}]({page}.md#slide-1){{ .course-slides }}" for page in pages)
+
+
+def add_lectures(folder: Path, only: Collection[str], own: Iterable[str]) -> None:
+    """Call it after the chapters are expanded: the slides load the files of their figures."""
+    for name in (*lecture_files(), *own):
+        lecture, page = load_lecture(name), folder / f"{page_of(name)}.md"
+        if page.exists():
+            raise BuildFailed(f"two lectures would have the page {page.name}: rename {name}")
+        text = f"# {page.stem}\n"
+        if not only or page.stem in only:
+            runs, file = runs_of(lecture, performed), f"{FOLDER}/{page.stem}.js"
+            slides = [_slide(folder, part, shown) for part, shown in zip(lecture.parts, runs, strict=True)]
+            (folder / file).write_text(f'ConsensusLab.receive("lecture",{json.dumps(slides)});\n', encoding="utf-8")
+            title, point, *rest = notes(lecture, runs, quoted)
+            command = f"consensus-lab play {name if name in lecture_files() else quoted(lecture.path.name)}"
+            start = f'<p class="lecture" id="slide-1" data-file="{file}"><code>{command}</code></p>'
+            text = "\n\n".join([title, point, start, *rest])
+        source = f"consensus_lab/board/lectures/{lecture.path.parent.name}/{lecture.path.name}"
+        text = with_entry(described(text), "source", source if name in lecture_files() else "")
+        page.write_text(with_entry(text, "search", {"exclude": True}), encoding="utf-8")
+
+
+def _slide(folder: Path, part: Part, runs: list[Run]) -> dict[str, Any]:
+    shown = [{"title": run.title, "places": list(run.rounds), **_pictures(folder, part, run)} for run in runs]
+    return {"heading": part.heading, "lines": part.lines, "poll": part.poll and vars(part.poll), "runs": shown}
+
+
+def _pictures(folder: Path, part: Part, run: Run) -> dict[str, Any]:
+    """`figure` is for branching off. The browser's Python has none of the teacher's files, so their runs get none."""
+    name, file = run.source, f"{FOLDER}/{file_stem(run.source)}.rounds.js"
+    if name in scenario_files():
+        for path, text in () if (folder / file).exists() else figure_files(name).items():
+            (folder / path).write_text(text, encoding="utf-8")
+        return {"story": name, "file": file, "figure": figure(name)}
+    if name not in FREE_BOARDS:
+        return {"deck": export_deck(run.deck)}
+    word, nodes, *_ = size_of(run.deck.start.cast) or ("", None)
+    variants = ["=".join(pair) for pair in part.stretches[0].parameters if pair[0] != word]
+    start = {"story": name, "origin": {"fresh": True, "nodes": nodes, "variants": variants}}
+    return {"deck": export_deck(run.deck), "data": export(run.performance), "figure": playground(name), "start": start}

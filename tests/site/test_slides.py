@@ -1,0 +1,85 @@
+"""A lecture's page: its slides on a projector, and its notes."""
+
+import markdown
+import pytest
+from selenium.webdriver import ActionChains, Keys
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import WebDriverWait
+
+from consensus_lab.board.lectures import lecture_files
+from consensus_lab.site.lectures import add_lectures, page_of
+from tests.patience import PATIENCE
+from tests.site.conftest import look
+
+pytestmark = pytest.mark.long
+
+UNREADABLE = """
+  const found = [], stage = document.querySelector(".slide");
+  for (let before; before !== location.hash;) {
+    before = location.hash;
+    for (const text of stage.querySelectorAll("h2, p, li")) {
+      const isSmall = parseFloat(getComputedStyle(text).fontSize) < 24;
+      if (isSmall || text.getBoundingClientRect().bottom > stage.clientHeight + 1) found.push(text.textContent);
+    }
+    stage.dispatchEvent(new KeyboardEvent("keydown", { key: "PageDown", bubbles: true }));
+  }
+  return found;
+"""
+
+
+def shown(browser, selector=".hall[open]"):
+    wait = WebDriverWait(browser, PATIENCE, 0.1)
+    return wait.until(lambda _: browser.find_element(By.CSS_SELECTOR, selector).text)
+
+
+def press(browser, *keys):
+    ActionChains(browser).send_keys(*keys).perform()
+
+
+@pytest.mark.sample(every=11)
+@pytest.mark.parametrize("edition", ["", "zh/"])
+@pytest.mark.parametrize("name", lecture_files())
+def test_one_key_leads_to_the_end_and_all_words_are_large(browser, address, edition, name):
+    look(browser, width=1280, height=720)
+    browser.get(f"{address}{edition}{page_of(name)}.html#slide-1")
+    shown(browser)
+    assert browser.execute_script(UNREADABLE) == []
+    count = len(browser.find_elements(By.CSS_SELECTOR, ".lecture ~ h2"))
+    assert shown(browser, ".slide-bar output") == f"{count} / {count}"
+
+
+def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_reload(browser, address):
+    browser.get(address + "distribution.html")
+    browser.find_element(By.CSS_SELECTOR, ".course-slides").click()
+    shown(browser)
+    press(browser, "]]]", Keys.PAGE_DOWN * 3)
+    question = shown(browser, ".slide-question")
+    assert not browser.find_elements(By.CSS_SELECTOR, ".slide-right")
+    press(browser, Keys.PAGE_DOWN)
+    browser.refresh()
+    assert "both are possible" in shown(browser, ".slide-right")
+    press(browser, Keys.PAGE_UP)
+    assert shown(browser, ".slide-question") == question
+    press(browser, Keys.ESCAPE)
+    assert not browser.find_elements(By.CSS_SELECTOR, ".hall[open]")
+
+
+def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, address):
+    for place, words in (("4.2", "asks p1 and p2 to vote"), ("11", "p3")):
+        browser.get(f"{address}lecture-two-phase-commit.html#slide-{place}")
+        before = shown(browser)
+        press(browser, "w")
+        shown(browser, ".hall .lab-side")
+        assert words in shown(browser, ".hall .tp")
+        press(browser, Keys.PAGE_DOWN, Keys.ESCAPE)
+        assert shown(browser) == before
+
+
+def test_the_words_of_a_teacher_stay_text(tmp_path):
+    words, file = "<script>x</script> [a](b) {: onclick=x }", tmp_path / "zab.lecture"
+    file.write_text(f"consensus-lab lecture 1\ntitle: {words}\nnote: {words}\nask {words} | *{words} | b", "utf-8")
+    (tmp_path / "figures").mkdir()
+    add_lectures(tmp_path, ["lecture-own-zab"], [str(file)])
+    html = markdown.markdown((tmp_path / "lecture-own-zab.md").read_text("utf-8"), extensions=["attr_list"])
+    assert html.count("&#60;script") >= 4
+    assert not [markup for markup in ("<script", "<a ", 'onclick="') if markup in html]
