@@ -32,7 +32,7 @@ def test_without_a_browser_the_build_says_so_at_once(tmp_path, monkeypatch):
 def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
     chosen = [chapter for chapter in chapters() if chapter.page in ("tree", "sessions")]
     book = BeautifulSoup(manuscript(site, chosen, "https://example.org/course/"), "html.parser")
-    assert not book.select("trace-player, details.tip, details.write-first, button")
+    assert not book.select("trace-player, details.tip, .write-first, button")
     assert "def next_version" in book.select_one("#answers").text
     assert "def next_version" not in book.select_one("#tree").text
     links = {link["href"] for link in book.select("a[href]:not([href^=http])")}

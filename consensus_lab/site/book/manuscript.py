@@ -20,9 +20,10 @@ from consensus_lab.site.figures import cover_of, performed
 
 ONLY_ON_SCREEN = (
     ".headerlink, .md-content__button, .md-tags, .course-slides, .course-done, .course-onward, .story-text, "
-    "#practise, #practise + p, .practise, figure.shell, .story-asks .story-summary, script, input[type=range]"
+    ".write-first summary, #practise, #practise + p, .practise, figure.shell, .story-asks .story-summary, script, "
+    "input[type=range]"
 )
-ANSWERS = "details.tip, details.write-first"
+ANSWERS = "details.tip, .write-first"
 CHAPTER = '<section class="md-typeset" id="{page}" style="page: {page}">{text}</section>'
 PANELS = 3
 
@@ -108,10 +109,10 @@ def _link(text: BeautifulSoup, page: str, pages: Sequence[str], address: str) ->
 def _take_answers(text: BeautifulSoup, chapter: Chapter) -> Iterator[str]:
     """Replace each folded answer by the number of the page on which it will stand."""
     for number, fold in enumerate(text.select(f":is({ANSWERS}):not(:is({ANSWERS}) *)"), 1):
-        label, title = f"A{chapter.number}.{number}", escape(fold.select("summary")[0].extract().text)
+        label, title = f"A{chapter.number}.{number}", escape(fold.select("summary, p")[0].extract().text)
         where = tr("see {label} on page {page}", label=label, page=_page_of(label))
         fold.replace_with(_parsed(f'<p class="moved">{title} → {where}</p>'))
-        yield f'<p class="answer" id="{label}"><b>{label}</b> {title}</p>{fold.decode_contents()}'
+        yield f'<p class="answer" id="{label}"><b>{label}</b> {title}</p>{(fold.details or fold).decode_contents()}'
 
 
 def _entry(anchor: str, title: str) -> str:
