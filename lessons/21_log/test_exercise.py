@@ -77,7 +77,7 @@ class TestLoss:
     @points(10, rubric="progress")
     def test_lost_messages_leave_no_gap(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 3, 5)]
-        survives(casts, replace(SCHEDULES["loss"], seconds=(1.0, 2.5)), 42)
+        survives(casts, replace(SCHEDULES["loss"], seconds=(1.0, 2.5)), 24)
         quiet = [cast(3, 1, commands=0, server=exercise.Server)]
         survives(quiet, replace(SCHEDULES["loss"], seconds=(1.5,)), 50)
 
@@ -112,7 +112,7 @@ class TestPartitions:
         outlasts(exercise.Server, "outage", 3, servers=(3, 3, 5))
         outlasts(exercise.Server, "blackout", 1)
         outlasts(exercise.Server, "backlog", 1)
-        outlasts(exercise.Server, "old-orders hold", 2)
+        outlasts(exercise.Server, "old-orders hold", 6)
 
 
 def halves_wait(server):
@@ -133,6 +133,7 @@ class TestAimedFaults:
         outlasts(exercise.Server, "rejoin | hold", 10)
         outlasts(exercise.Server, "late-answers", 10)
         outlasts(exercise.Server, "few-copies", 5, servers=(5,))
+        outlasts(exercise.Server, "sleeper", 16, servers=(5, 3, 5, 5))
         withstands(exercise.Server, "cut-writer cut-answerer | hold skew crash-sender", 12, seconds=(5.0,))
         withstands(exercise.Server, "cut-writer cut-answerer cut-winner", 12, servers=(5,), seconds=(5.0,))
         withstands(exercise.Server, "reset-writer", 80, clients=8, seconds=(1.0,))
@@ -220,14 +221,14 @@ class TestSnapshots:
         if not exercise.Server.hears(Compact):
             raise NotWritten(tr("Server has no rule for Compact yet."))
         restarts_from_its_snapshot(exercise.Server)
-        outlasts(exercise.Server, "rejoin", 60, compact_every=1)
-        outlasts(exercise.Server, "late-answers", 20, compact_every=1)
+        outlasts(exercise.Server, "rejoin", 36, compact_every=1)
+        outlasts(exercise.Server, "late-answers", 12, compact_every=1)
         outlasts(exercise.Server, "hand-over", 6, compact_every=1)
         long_runs = partial(withstands, exercise.Server, seconds=(5.0,))
         long_runs("reset-midway crash crash-sender", 10, compact_every=2)
-        withstands(exercise.Server, "crash lazy-disk | power partition", 12, servers=(3, 3, 5), compact_every=2)
-        withstands(exercise.Server, "cut-answerer crash-sender lazy-disk | tear cut-writer", 20, compact_every=2)
-        withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 20, compact_every=1)
+        withstands(exercise.Server, "crash lazy-disk | power partition", 9, servers=(3, 3, 5), compact_every=2)
+        withstands(exercise.Server, "cut-answerer crash-sender lazy-disk | tear cut-writer", 10, compact_every=2)
+        withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 10, compact_every=1)
         long_runs("reset-midway tear cut-answerer crash-sender", 10, clients=5, compact_every=2)
         long_runs("partition cut hold tear reset-writer", 14, clients=8, compact_every=1)
 

@@ -258,3 +258,13 @@ class GoesBackOncePerHeartbeat(Server):
             self.sent[ctx.sender] = min(self.sent[ctx.sender], answer.index)
         else:
             super().count_copy(answer, ctx)
+
+
+@bug("AimedFaults")
+class WritesItsTermOnlyWithAVote(Server):
+    """a term that it learns from a leader is only in its memory, so after a restart it obeys an earlier leader"""
+
+    def see_term(self, term, ctx):
+        if term > self.term:
+            self.change(TermRecord(term, None))
+            self.step_down(ctx)

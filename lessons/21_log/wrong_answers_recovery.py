@@ -275,3 +275,14 @@ class DeliversWhenLeftAlone(Server):
         super().tick(why, ctx)
         if self.alone > 200:
             self.deliver_up_to(self.length(), ctx)
+
+
+@bug("AimedFaults")
+class ForgetsTheEpochItChose(Server):
+    """a leader does not write the epoch that it chooses, so after a restart it follows an earlier leader"""
+
+    def save(self, record, ctx):
+        if isinstance(record, NewEpoch) and self.leads:
+            self.restore(record)
+        else:
+            super().save(record, ctx)

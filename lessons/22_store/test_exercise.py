@@ -79,6 +79,9 @@ class TestNoFaults:
         operations += "; Add(k, 1); Add(k, 1); Get(k)"  # the same operation again is no retry
         script = [line for operation in operations.split("; ") for line in call("c2", operation)]
         performed(stores(exercise, calls=0, first=9), script, 1)
+        for key in ("a b", "", "s1 leads in 1", "a:b,c|d=e/f"):  # a command of your own must carry these, too
+            calls = (f"Put({key!r}, 1)", f"Add({key!r}, 2)", f"Get({key!r})")
+            answers_all(stores(exercise, calls=0), [f"submit c2 Call({each})" for each in calls], 1)
 
 
 @stage
@@ -209,11 +212,17 @@ def loses_what_a_read_sends(played, seed=1):
     leader, *others = leader_first(played, seed)
     script = [*links("cut", [leader], others), *links("cut", ["c2"], others), "submit c2 Call(Get(x))"]
     script += ["run for 0.05 s", *links("reset", [leader], others), "heal all"]
+    answers_all(played, script, seed)
+
+
+def answers_all(played, script, seed):
+    """Every request of the script must be answered before the deadline."""
+    __tracebackhide__ = True
     for seconds in (1, PATIENCE):
         trace = performed(played, [*script, f"run for {seconds:g} s"], seed)
         if not (waiting := played.service.waiting(trace[-1].world, ())):
             return
-    healed = next(place for place, step in enumerate(trace) if isinstance(step.choice, HealAll))
+    healed = next((place for place, step in enumerate(trace) if isinstance(step.choice, HealAll)), 0)
     refute(Campaign(played, ()), Failure(seed, CALM, ClaimFailed(stall(waiting), healed), picks_of(trace)))
 
 

@@ -344,3 +344,15 @@ class TakesZeroForNoReply(Store):
 
     def is_new(self, request):
         return super().is_new(request) or self.replies[request.client] == Reply(request.number, 0)
+
+
+@bug("NoFaults")
+class SplitsAKeyAtItsSpace(Store):
+    """puts the key into its command as it is, and ignores a command that has too many words"""
+
+    def submit(self, command, ctx):
+        super().submit(command.replace(b"%20", b" "), ctx)
+
+    def apply(self, entry, ctx):
+        if len((entry.command or b"").split()) <= 5:
+            super().apply(entry, ctx)

@@ -84,6 +84,7 @@ PLOTS = {
     "blackout": "no server reaches any other for a long time, while only some of them know a decision",
     "backlog": "a follower is cut off while the others commit hundreds of entries",
     "old-orders": "a former leader's messages arrive when its successor has been lost, too",
+    "sleeper": "a paused leader wakes up after it was replaced, and reaches only a server that has just restarted",
 }
 """Whole chains of faults, of which a seed plays at most one: see `plots`."""
 KINDS = MENU | AIMED | AMBUSHES | PLOTS

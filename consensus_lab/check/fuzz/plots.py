@@ -26,7 +26,7 @@ from consensus_lab.check.fuzz.nodes import Step
 from consensus_lab.check.fuzz.schedules import Schedule
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.kernel import Address, Links
-from consensus_lab.sim import Cut
+from consensus_lab.sim import Cut, Pause
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
 
@@ -202,11 +202,12 @@ class Plotter(Ambusher):
         self._lose_memory(self._leaders(run.servers), 1)  # a leader that stays in office would spare them an election
         last = run.events + (OUTAGE_EVENTS // 2 if run.cast.clients else run.below(100))
         yield Wait(DAY, lambda: run.events >= last)
+        yield Wait(HOP)  # what it has just sent is lost, too
 
     def _backlog(self) -> Plot:
         """A follower misses so many entries that one step for each heartbeat is too slow to catch up."""
         yield from self._reign(self.run.servers, 1)
-        self._apart(group := self._majority(self._leader(self.run.servers)))
+        self._apart(self._others(self._leader(self.run.servers))[:1])
         for _ in range(BACKLOG):
             self.ask(False)
             yield Wait(HOP)
@@ -214,12 +215,38 @@ class Plotter(Ambusher):
     def _old_orders(self) -> Plot:
         """A former leader's entries arrive when its successor is lost, too. Those who look for a leader must refuse."""
         yield from self._reign(self.run.servers, 1)
+        yield Wait(HOP)  # its commit arrives, so the first message that is held carries an entry
         yield from self._propose(2, old := self._leader(self.run.servers))
         yield from self._reign(group := self._majority(*self._others(old)), 2)
         second = self._leader(group)
         self._hold([link for me in self._others(second) for link in ((me, second), (second, me))])
         yield Wait(ELECTION / 3)
         yield from self._reign(self._majority(old, *self._others(old, second)), 2)
+
+    def _sleeper(self) -> Plot:
+        """A paused leader wakes up beside a server that has just restarted, and knows of the successor only from disk.
+
+        That witness is the successor itself, or a follower that joined after the election. Neither has voted for
+        another server, so a design that writes its promise only with such a vote obeys the old leader again.
+        """
+        run = self.run
+        yield from self._reign(run.servers, 2)
+        yield from self._propose(1, old := self._leader(run.servers))
+        if old not in run.absent:
+            run.inject(self.kind, Pause, [(old,)])
+            run.absent.add(old)
+        self._hold([(client, old) for client in run.cast.clients])  # its log stays shorter than the successor's
+        late = self._others(old, *(voters := self._majority(*self._others(old))))[:1]
+        if late and late[0] not in run.absent:  # if it stayed up, it would stand for election and write that down
+            run.crash(late[0], self.kind, microseconds(ELECTION))
+        yield from self._reign(voters, 1)
+        run.restart(witness := late[0] if late else self._leader(voters))
+        yield from self._reign(group := self._majority(*dict.fromkeys([self._leader(voters), witness, *voters])), 3)
+        self._apart([old, witness])
+        self._lose_memory([witness], 1)
+        run.resume(old)
+        yield Wait(ELECTION / 6)
+        yield from self._reign([witness, *self._others(*group)], 2)
 
     def _hand_over(self) -> Plot:
         """Bare majorities take turns, so all that was committed must pass through the one server that two share.

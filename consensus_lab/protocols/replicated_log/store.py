@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Any
+from urllib.parse import quote, unquote
 
 from consensus_lab.kernel import Address, Context, Decide, Disconnected, Process, Recovered, Start, message, upon
 from consensus_lab.kernel.client import Request, verb_and_arguments
@@ -42,16 +43,16 @@ FOR_BOTH = (Start, Recovered, Disconnected)
 
 
 def command_for(request: Request) -> bytes:
-    """A request as a command of the log, such as ``b"c1 3 add x 5"``."""
-    verb, arguments = verb_and_arguments(request.operation)
-    return " ".join(map(str, (request.client, request.number, verb, *arguments))).encode()
+    """A request as a command of the log, such as ``b"c1 3 add x 5"``. The key is percent-encoded."""
+    verb, (key, *numbers) = verb_and_arguments(request.operation)
+    return " ".join(map(str, (request.client, request.number, verb, quote(str(key)), *numbers))).encode()
 
 
 def request_in(command: bytes | None) -> Request | None:
     """The inverse of `command_for`. None for any other command."""
-    match (command or b"").split():
+    match (command or b"").split(b" "):
         case [client, number, verb, key, *numbers] if number.isdigit() and verb in OPERATIONS:
-            return Request(client.decode(), int(number), OPERATIONS[verb](key.decode(), *map(int, numbers)))
+            return Request(client.decode(), int(number), OPERATIONS[verb](unquote(key.decode()), *map(int, numbers)))
     return None
 
 

@@ -52,7 +52,7 @@ def failures(report) -> list[str]:
     return [*report.errors, *(result.message for result in report.results if result.status != "pass")]
 
 
-@pytest.mark.parametrize("operation", [Get("x"), Put("x", 100), Add("y", -5)])
+@pytest.mark.parametrize("operation", [Get("x"), Put("x", 100), Add("y", -5), Get(""), Put("a b\n%20键", 1)])
 def test_a_request_comes_out_of_its_command(operation):
     request = Request("c1", 12, operation)
     assert request_in(command_for(request)) == request
