@@ -70,6 +70,15 @@ REASONS = (
 """Modules whose texts are shown as they are."""
 OF_SERVICES = ("{nodes} still wait", "{node} still waits", "no order of the operations explains {client}'s {answer}")
 OF_COMMIT = (ONE_IS_SILENT, SOME_ARE_SILENT)
+COMPOSED = (
+    "{one} was chosen, but {other} was chosen",
+    "{node} learned {one}, but {who} learned {other}",
+    "{node} accepted {one}, but {who} issued {other}",
+    "{request} was answered from slot {slot}, though slot {known} was known to a client when it was asked",
+    "in slot {slot} a quorum accepted {one}, but {node} applied {other}",
+    "{client} wrote with number {number} after the holder of number {later}",
+)
+"""Violations that stories show, and that the code puts together from parts."""
 PACKAGE = Path(consensus_lab.__file__).parent
 SITE = Path(__file__).resolve().parents[2] / "site"
 PLAYER = SITE / "pages" / "player"
@@ -335,6 +344,7 @@ def of_reasons() -> Iterator[Sentence]:
                     ast.Name("Awaited") | ast.Attribute(attr="refuse"), [ast.JoinedStr() | ast.Constant(), *_]
                 ):
                     yield from (Sentence(text, str(path.relative_to(PACKAGE))) for text in _finished(call.args[0]))
+    yield from (Sentence(text, "a violated invariant") for text in COMPOSED)
     yield Sentence("{node}'s rule {rule} raised {error} on {message}: {why}", "kernel/failure.py")
 
 

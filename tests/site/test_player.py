@@ -23,12 +23,12 @@ OVERLAPS = """
     const boxes = words.map((word) => [word.textContent, word.getBoundingClientRect()]);
     boxes.forEach(([one, a], index) => boxes.slice(index + 1).forEach(([other, b]) => {
       const wide = Math.min(a.right, b.right) - Math.max(a.left, b.left);
-      const high = Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top);
-      if (wide > 0 && high > 4) found.push(`${player.story.data.scenario}: ${one} / ${other}`);
+      const apart = Math.abs(a.top + a.bottom - b.top - b.bottom) / 2;
+      if (wide > 0 && apart < 10) found.push(`${player.story.data.scenario}: ${one} / ${other}`);
     }));
   }
   return found;
-"""  # a line of text is some four pixels higher than its letters
+"""  # letters are some ten pixels high, however high the font's box is
 OUTSIDE = """
   const found = [];
   for (const svg of document.querySelectorAll(".tp-diagram")) {

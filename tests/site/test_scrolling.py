@@ -1,11 +1,13 @@
 """A reader who only scrolls sees each figure's question and then its answer. One who touches a figure keeps control."""
 
+import re
 from html import escape
 
 import pytest
 from selenium.webdriver.common.by import By
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.figures import cover_of, figure, performed
 from tests.site.conftest import look
 from tests.site.player import Player
@@ -85,3 +87,22 @@ def test_python_does_not_scroll_sideways_on_a_phone_and_a_folded_answer_opens_it
     assert set(player.run(beyond)) == {0}
     browser.get(browser.find_element(By.CSS_SELECTOR, '.write-first a[href$="=3"]').get_attribute("href"))
     player.until(lambda: browser.execute_script("return ConsensusLab.lesson.bench?.exercise?.name") == "VotingAcceptor")
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "paxos/without-p1a",
+        "paxos/vote-forgotten",
+        "paxos/ballot-reused",
+        "zookeeper/holder-paused",
+        "multi-paxos/stale-read",
+        "multi-paxos/own-log-trusted",
+    ],
+)
+def test_the_violation_in_a_chinese_figure_is_wholly_chinese(name):
+    with speaking("zh"):
+        deck = deck_of(performed(name))
+        alarm = deck.scene(cover_of(deck).shown).alarm + deck.scene(deck.last).alarm
+    assert alarm
+    assert not re.search("[a-z]+ [a-z]+", alarm), alarm

@@ -60,7 +60,7 @@ def _of_termination(step: Arrival) -> Iterator[Fact]:
         case m.StateRequest():
             yield step.fact("{senders} {senders:asks|ask} {who} for a report.")
         case m.StateReport(_, state):
-            word = "precommit" if state is m.State.PRECOMMIT else tr("in doubt")
+            word = tr("precommit") if state is m.State.PRECOMMIT else tr("in doubt")
             yield step.fact('{senders} {senders:reports|report} "{state}" to {who}.', state=word)
         case m.ReportsOverdue():
             yield step.fact("{who} {who:goes|go} on without those that have not reported.")

@@ -87,6 +87,8 @@
       this.board = new lab.Board(this);
       this.steps = new lab.Steps(this);
       this.question = new lab.Question(this);
+      this.board.field.setAttribute("aria-label", lab.tr("Arrow keys move by rounds, space plays, e shows the steps."));
+      this.steps.field.setAttribute("aria-label", lab.tr("Arrow keys step, space plays, Home and End jump."));
       const { stage, legend, alarm } = this.steps;
       this.body.append(this.board.field, stage, legend, this.words(), alarm, this.controls());
       this.insertBefore(this.body, this.querySelector("details"));
@@ -282,8 +284,6 @@
       name(this.buttons.back, onBoard ? lab.tr("Previous round") : lab.tr("Step back"));
       this.toggle.textContent = onBoard ? lab.tr("Steps") : lab.tr("Board");
       this.toggle.title = onBoard ? lab.tr("Show this moment in the diagram of single steps") : lab.tr("Show this moment on the board");
-      const keys = onBoard ? lab.tr("Arrow keys move by rounds, space plays, e shows the steps.") : lab.tr("Arrow keys step, space plays, Home and End jump.");
-      (onBoard ? this.board : this.steps).field.setAttribute("aria-label", keys);
       this.keepRoom();
       this.show(onward);
     }
