@@ -130,7 +130,7 @@ def test_an_address_that_no_browser_can_open_is_refused(address):
 def test_the_search_finds_a_figure_by_its_title(browser, address):
     browser.get(address + "index.html")
     browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys(
-        "cooperative termination knows the verdict"
+        "cooperative termination knows the decision"
     )
     found = ".md-search-result__item a[href*='two-phase-commit.html'][href*='#title-peers-help']"
     WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, found))

@@ -9,7 +9,7 @@ from consensus_lab.protocols.two_phase_commit.participant import Participant
 
 
 class OnePhaseCoordinator(Coordinator):
-    """A coordinator without the first phase of Gray (1978)."""
+    """A coordinator without the first phase of Gray (1978), section 5.8.3.3."""
 
     takes_votes = False  # so the board has no column for them
 
@@ -19,7 +19,7 @@ class OnePhaseCoordinator(Coordinator):
 
 
 class OnePhaseParticipant(Participant):
-    """A participant without the first phase of Gray (1978)."""
+    """A participant without the first phase of Gray (1978), section 5.8.3.3."""
 
     @upon(Commit, when=State.INIT)
     def try_to_commit(self, commit: Commit, ctx: Context) -> None:
