@@ -44,6 +44,7 @@ inside-the-client | Choose which server it has lost | the_lost_server_comes_last
 locks | Try it on a real server | without_the_herd_each_release_wakes_one_client
 locks | Now try the whole line | the_events_of_five_writers
 locks | let three clients read | readers_share_the_lock_but_do_not_pass_a_writer
+multi-paxos | Try to break both rules | only_a_no_op_copes_with_every_hole
 paxos | lose, delay and crash what you like | losing_delaying_and_crashing_breaks_no_claim
 paxos | the condition in `Acceptor.accept` with `True` | an_acceptor_without_its_condition_breaks_a_promise
 paxos | Try to get blue chosen | only_two_promises_can_miss_a_chosen_value

@@ -250,11 +250,11 @@ def linearizable(view: View) -> str | None:
     This is also the reason for leases. Two servers may believe that they hold one, if one of them is paused. When it
     runs again, the end of its lease is the first thing that it hears.
     """
-    for request, reply, known_slot in operations(view):
-        oldest = known_slot if isinstance(request.operation, Get) else known_slot + 1
+    for request, reply, known in operations(view):
+        oldest = known if isinstance(request.operation, Get) else known + 1
         if reply.slot < oldest:
-            seen = f"was answered from slot {reply.slot}"
-            return f"{show(request)} {seen}, though slot {known_slot} was known to a client when it was asked"
+            what, slot = show(request), reply.slot
+            return f"{what} was answered from slot {slot}, though slot {known} was known to a client when it was asked"
     return None
 
 

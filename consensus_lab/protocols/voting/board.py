@@ -68,14 +68,19 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
                 yield step.fact("{who} {who:learns|learn} that {value} is chosen.", RESULT, value=value)
         case Accepted():
             yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
+        case Refused():
+            yield step.fact("{who} {who:gets|get} a refusal from {senders}.")
+    yield from _of_asking(step)
+
+
+def _of_asking(step: Arrival) -> Iterator[Fact]:
+    match step.message:
         case Ask():
             yield step.fact("{senders} {senders:asks|ask} {who} for a report.")
         case Report(_, Accept(_, value)):
             yield step.fact("{senders} {senders:reports|report} a vote for {value} to {who}.", value=value)
         case Report():
             yield step.fact("{senders} {senders:reports|report} no vote to {who}.")
-        case Refused():
-            yield step.fact("{who} {who:gets|get} a refusal from {senders}.")
         case Overdue():
             yield step.fact("{who} {who:is|are} missing an answer, and {who:asks|ask} again.")
 

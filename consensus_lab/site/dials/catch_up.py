@@ -30,15 +30,9 @@ class Joining(NamedTuple):
 @cache
 def joining(rule: str, last: int) -> Joining:
     """n2 and n3 have entered epoch 2 with 1.1 to 1.6. n1 is still in epoch 1, and its log ends with `last`."""
-    cast = zab.cast(
-        ticking=False,
-        logs=(f"1.{last}", f"1.{LEADER}", f"1.{LEADER}"),
-        epochs=("1", "2", "2"),
-        window=WINDOW,
-        from_disk=FROM_DISK if rule == "disk" else 0,
-        peer=CutsNobodysLog if rule == "adds" else None,
-    )
-    stage = unjudged(cast)
+    logs, epochs = (f"1.{last}", f"1.{LEADER}", f"1.{LEADER}"), ("1", "2", "2")
+    from_disk, peer = FROM_DISK if rule == "disk" else 0, CutsNobodysLog if rule == "adds" else None
+    stage = unjudged(zab.cast(ticking=False, logs=logs, epochs=epochs, window=WINDOW, from_disk=from_disk, peer=peer))
     stage.take("crash n2")
     stage.run(seconds=1)
     sent = [step.choice.message for step in stage.steps if isinstance(step.choice, Deliver) and step.choice.to == "n1"]
@@ -79,9 +73,7 @@ def sentence(run: Joining) -> str:
     if isinstance(run.way, SNAP):
         return tr("SNAP: the follower lacks more than the leader has at hand, so it gets the whole state.")
     if isinstance(run.way, TRUNC):
-        return tr(
-            "TRUNC: the follower cuts its log after {zxid}. The rest was never committed.", zxid=brief(run.way.zxid)
-        )
+        return tr("TRUNC: the follower drops the uncommitted proposals after {zxid}.", zxid=brief(run.way.zxid))
     if not run.proposals:
         return tr("An empty DIFF: the follower lacks nothing.")
     if len(run.proposals) > WINDOW:

@@ -15,7 +15,7 @@ def show(rule: Any, lost: int) -> Shown:
     """s1 proposes for four slots, and s2 votes in all but the `lost` one. Then s1 crashes, and s2 takes over."""
     stage = unjudged(multi_paxos.cast(clients=0, server=rule))
     stage.run(seconds=0.05)
-    for slot, value in enumerate(("red", "green", "blue", "yellow"), 1):
+    for slot, value in enumerate(("red", "green", "blue", "teal"), 1):
         request = f"submit s1 Request(client=client, number={slot}, operation=Put(key=x, value={value}))"
         voted = ("deliver s1 -> s2 Accept", "sync s2", "deliver s2 -> s1 Accepted")
         own = (request, "sync s1", "deliver s1 -> s1 Accepted", "drop s1 -> s3 Accept")

@@ -126,7 +126,8 @@ def expired_in_health(before, step):
 def is_safe(performance):
     """Whether no fault may violate an invariant. Some stories show a broken variant, or a protocol with a weakness."""
     cast = performance.scenario.cast
-    return not performance.violations and cast.withstands is None
+    lacks_promises = cast.parameters.get("variant") == "asking"  # voting/stale-report shows how it breaks
+    return not performance.violations and cast.withstands is None and not lacks_promises
 
 
 def withstands(world, fault):
