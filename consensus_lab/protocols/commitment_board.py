@@ -51,9 +51,9 @@ def _row(view: View, me: Address, process: Any, promise: type) -> Iterator[tuple
 
 def _outcome(state: str) -> Chip:
     if state == "PRECOMMIT":
-        return Chip("precommit", "green", "hollow", fleeting=True)
+        return Chip(tr("precommit"), "green", "hollow", fleeting=True)
     if state in ("COMMIT", "ABORT"):
-        return Chip("commit", "green", "solid") if state == "COMMIT" else Chip("abort", "red", "solid")
+        return Chip(tr("commit"), "green", "solid") if state == "COMMIT" else Chip(tr("abort"), "red", "solid")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 
@@ -67,16 +67,16 @@ def _of_coordinator(view: View, me: Address, process: Any) -> Chip:
     announced, waiting = dict(view.decisions).get(me), unwritten(view, me)
     verdict = process.verdict or (announced if state == "DONE" else None)
     if waiting and not announced and (verdict or state == "PRECOMMIT"):
-        return not_on_disk(Chip(word_for(verdict) if verdict else "precommit"))
+        return not_on_disk(Chip(word_for(verdict) if verdict else tr("precommit")))
     if verdict:
-        return Chip("commit", "green") if isinstance(verdict, Commit) else Chip("abort", "red")
+        return Chip(tr("commit"), "green") if isinstance(verdict, Commit) else Chip(tr("abort"), "red")
     if (state == "WAIT" and not getattr(process, "promises", None)) or (state == "INIT" and _votes(process)):
         return Chip(tr("{count} of {all} yes", count=len(_votes(process)), all=len(process.participants)))
     if state == "WAIT" and process.promised.proposer != me:
         return Chip(tr("outbid"), "grey")
     if state == "WAIT" and not process.quorum.reached(process.promises):
         return Chip(tr("candidate"), "amber")
-    words = {"WAIT": tr("★ leads"), "PRECOMMIT": "precommit", "RECOVERING": tr("in doubt")}
+    words = {"WAIT": tr("★ leads"), "PRECOMMIT": tr("precommit"), "RECOVERING": tr("in doubt")}
     return Chip(words.get(state, tr("idle")), "ink" if state in words else "grey")
 
 
@@ -109,7 +109,7 @@ def _on_disk(view: View, processes: dict[Address, Any], rows: tuple[Address, ...
 
 def word_for(verdict: Any) -> str:
     """The decision as the board writes it."""
-    return "commit" if isinstance(verdict, Commit) else "abort"
+    return tr("commit") if isinstance(verdict, Commit) else tr("abort")
 
 
 def of_step(step: Arrival, m: Any) -> Iterator[Fact]:
