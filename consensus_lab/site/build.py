@@ -53,8 +53,7 @@ def build(
     if book:
         printer()  # to fail before the long part
     with tempfile.TemporaryDirectory(prefix="consensus-lab-site-") as aside:
-        copy, new = Path(aside, "site"), Path(aside, "built")
-        shutil.copytree(sources, copy)
+        copy, new = shutil.copytree(sources, Path(aside, "site")), Path(aside, "built")
         fill_in_address(copy, addresses.repository)
         _write_english(copy / "pages", only, own, lectures)
         fonts = add_fonts(copy / "pages" / "fonts")

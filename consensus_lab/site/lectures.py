@@ -10,7 +10,7 @@ from typing import Any
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.notes import notes
-from consensus_lab.board.lectures.reading import Part, load_lecture
+from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import Run, runs_of
 from consensus_lab.board.svg.export import export_deck
 from consensus_lab.language.sentences import tr
@@ -64,12 +64,12 @@ def add_lectures(folder: Path, only: Collection[str], own: Iterable[str]) -> Non
         page.write_text(with_entry(text, "search", {"exclude": True}), encoding="utf-8")
 
 
-def _slide(folder: Path, part: Part, runs: list[Run]) -> dict[str, Any]:
+def _slide(folder: Path, part: Segment, runs: list[Run]) -> dict[str, Any]:
     shown = [{"title": run.title, "places": list(run.rounds), **_pictures(folder, part, run)} for run in runs]
     return {"heading": part.heading, "lines": part.lines, "poll": part.poll and vars(part.poll), "runs": shown}
 
 
-def _pictures(folder: Path, part: Part, run: Run) -> dict[str, Any]:
+def _pictures(folder: Path, part: Segment, run: Run) -> dict[str, Any]:
     """`figure` is for branching off. The browser's Python has none of the teacher's files, so their runs get none."""
     name, file = run.source, f"{FOLDER}/{file_stem(run.source)}.rounds.js"
     if name in scenario_files():

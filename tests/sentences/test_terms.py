@@ -15,6 +15,7 @@ TERMS = tomllib.loads((FOLDER / "zh" / "terms.toml").read_text("utf-8"))
 TEXTS = {
     "pages": ("site/zh/*.md", "site/zh/*.txt", "site/*.yml", "README*.md"),
     "lessons": ("site/lessons/*.zh.md", "lessons/*/*.zh.md"),
+    "lectures": ("consensus_lab/board/lectures/zh/*.lecture",),
     "catalogues": ("consensus_lab/language/zh/*.po",),
 }
 HAN = "[\u4e00-\u9fff]"

@@ -76,7 +76,7 @@ def test_every_scenario_is_a_figure_of_its_protocols_page_with_the_command_that_
 def test_every_command_on_a_page_is_one_that_the_command_line_has():
     pages = "\n".join(page.read_text("utf-8") for page in SOURCES.rglob("*.md"))
     lines = re.findall(r"^(?:\| `)?consensus-lab ([^`#\n]+)", pages, re.MULTILINE)
-    shown = [line.split() for line in lines if line != "history 1"]  # so a file of a history begins
+    shown = [line.split() for line in lines if line not in ("history 1", "lecture 1")]  # first lines of files
     assert len(shown) >= 6
     for arguments in shown:
         understand(command_line.main, arguments)
@@ -114,6 +114,7 @@ def test_every_page_says_what_it_is_for_and_leads_on(site, language):
     """Goals, time, a summary, a box to tick, the pages before and after it, and the exercises of a lesson."""
     pages = {page.stem: page.read_text("utf-8") for page in (site / language.replace("en", "")).glob("*.html")}
     del pages["404"], pages["index"], pages["playground"]  # nobody works through these
+    pages = {name: text for name, text in pages.items() if not name.startswith("lecture-")}
     assert len(pages) > 30
     for name, text in pages.items():
         wanted = [*FRAME[language], f'data-page="{name}"']
@@ -174,6 +175,7 @@ def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
     for page in (sources / "pages").glob("*.md"):  # so that no figure has to be made
         page.write_text("# A page\n\n[A link](to-nowhere.md)\n", "utf-8")
     monkeypatch.setattr("consensus_lab.site.build.handout_pages", dict)
+    monkeypatch.setattr("consensus_lab.site.lectures.lecture_files", dict)
     with pytest.raises(BuildFailed, match=r"to-nowhere\.md"):
         build(tmp_path / "out", sources)
 

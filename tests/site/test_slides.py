@@ -69,7 +69,7 @@ def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, add
         browser.get(f"{address}lecture-two-phase-commit.html#slide-{place}")
         before = shown(browser)
         press(browser, "w")
-        shown(browser, ".hall .lab-side")
+        shown(browser, ".hall .lab-download")
         assert words in shown(browser, ".hall .tp")
         press(browser, Keys.PAGE_DOWN, Keys.ESCAPE)
         assert shown(browser) == before

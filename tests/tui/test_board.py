@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board.lectures import lecture_files
 from consensus_lab.kernel.trace import Header, read
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.protocols import paxos
@@ -254,7 +255,7 @@ def test_two_boards_open_at_the_round_in_which_the_runs_part() -> None:
 @pytest.mark.long
 def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = Contents()
-    assert contents.stories == [*scenario_files(), *FREE_BOARDS]
+    assert contents.stories == [*scenario_files(), *lecture_files(), *FREE_BOARDS]
     assert [name for names in chapters().values() for name in names] == list(scenario_files())
     for name in contents.stories:
         assert contents.chosen == name

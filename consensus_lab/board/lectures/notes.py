@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from consensus_lab.board.lectures.reading import Lecture, Part
+from consensus_lab.board.lectures.reading import Lecture, Segment
 from consensus_lab.board.lectures.runs import Run
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.polls import Poll
@@ -28,7 +28,7 @@ def notes(lecture: Lecture, runs: Sequence[Sequence[Run]], quote: Quote = str) -
         minute += part.minutes
 
 
-def questions(part: Part, runs: Sequence[Run]) -> dict[int, Poll]:
+def questions(part: Segment, runs: Sequence[Run]) -> dict[int, Poll]:
     """Those that a story asks within its stretch, by their rounds."""
     if part.kind != "story":
         return {}
@@ -36,7 +36,7 @@ def questions(part: Part, runs: Sequence[Run]) -> dict[int, Poll]:
     return {at: polls[steps] for steps in polls if (at := deck.round_of(steps)) in runs[0].rounds[:-1]}
 
 
-def _told(part: Part, runs: Sequence[Run], quote: Quote) -> Iterator[str]:
+def _told(part: Segment, runs: Sequence[Run], quote: Quote) -> Iterator[str]:
     yield _answers(part.poll, quote) if part.poll else ""
     yield "\n".join(f"- {quote(line)}" for line in part.lines)
     yield from map(quote, part.notes)

@@ -43,7 +43,7 @@ class WhatIf(NamedTuple):
 
 
 @dataclass
-class Part:
+class Segment:
     """One slide of a lecture. The `lines` of a question are its reason, and appear with the answer."""
 
     kind: str
@@ -62,7 +62,7 @@ class Lecture:
     """Its first part is the title card, which the head of the file describes."""
 
     path: Path
-    parts: list[Part]
+    parts: list[Segment]
     point: str = ""
     chapters: list[str] = field(default_factory=list)
 
@@ -100,7 +100,7 @@ def read_lecture(text: str, path: Path) -> Lecture:
             raise BadInput(tr("this lecture has a newer format: update consensus-lab"))
         if version != FIRST_LINE:
             raise _expected(FIRST_LINE)
-    lecture = Lecture(path, [Part("card", first)])
+    lecture = Lecture(path, [Segment("card", first)])
     for number, line in lines[1:]:
         with at_line(path, number):
             _add(lecture, number, line)
@@ -149,19 +149,19 @@ def _set(lecture: Lecture, key: str, text: str) -> None:
         lecture.chapters = re.findall(r"[\w-]+", text)
 
 
-def _part(kind: str, line: int, text: str) -> Part:
+def _part(kind: str, line: int, text: str) -> Segment:
     if kind == "card":
-        return Part(kind, line, _short(text))
+        return Segment(kind, line, _short(text))
     if kind == "ask":
         poll = read_poll("|".join(map(_short, text.split("|"))))
-        return Part(kind, line, poll.question, poll=poll)
+        return Segment(kind, line, poll.question, poll=poll)
     if kind == "free":
         name, _, parameters = _fields(text, "free BOARD [NAME=VALUE, ...]")[0].partition(" ")
-        return Part(kind, line, stretches=[Stretch(name, 0, 0, read_parameters(parameters))])
+        return Segment(kind, line, stretches=[Stretch(name, 0, 0, read_parameters(parameters))])
     form = f"{kind} " + " | ".join(["STORY [FIRST-LAST]"] * (1 if kind == "story" else 2))
     found = filter(None, map(STRETCH.fullmatch, _fields(text, form)))
     stretches = [Stretch(one[1], int(one[2]), int(one[3] or one[2])) if one[2] else Stretch(one[1]) for one in found]
-    return Part(kind, line, stretches=stretches)
+    return Segment(kind, line, stretches=stretches)
 
 
 def _fields(text: str, form: str) -> list[str]:

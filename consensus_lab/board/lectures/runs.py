@@ -8,7 +8,7 @@ from functools import cache
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.lectures.reading import Lecture, Part, Stretch, at_line
+from consensus_lab.board.lectures.reading import Lecture, Segment, Stretch, at_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.scenario import Performance, load_scenario
@@ -36,7 +36,7 @@ def runs_of(lecture: Lecture, perform: Callable[[str], Performance] | None = Non
     return runs
 
 
-def _run(lecture: Lecture, part: Part, stretch: Stretch, play: Callable[[str], Performance]) -> Run:
+def _run(lecture: Lecture, part: Segment, stretch: Stretch, play: Callable[[str], Performance]) -> Run:
     name, folder, is_free = stretch.name, lecture.path.parent, part.kind == "free"
     source = str(folder / name) if os.path.isfile(folder / name.partition(":")[0]) else name
     performance = free_board(source, None, stretch.parameters).perform() if is_free else play(source)

@@ -12,7 +12,7 @@ from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.screen import ModalScreen
 
-from consensus_lab.board.lectures.reading import Part, load_lecture
+from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import Run, runs_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.canvas import Canvas
@@ -130,14 +130,14 @@ class Talk:
         return sheet
 
 
-def _session(part: Part, run: Run) -> Session:
+def _session(part: Segment, run: Run) -> Session:
     session = free_session(run.performance.scenario) if part.kind == "free" else of_performance(run.performance)
     session.source = run.source
     session.load(len(run.deck.steps) + 1)
     return session
 
 
-def _card(part: Part, votes: Votes | None, answered: bool, width: int) -> Sheet:
+def _card(part: Segment, votes: Votes | None, answered: bool, width: int) -> Sheet:
     sheet = Sheet().say(part.heading, width, "amber" if votes else "blue", bold=True)
     sheet.say("─" * (width - 2 * MARGIN), width, "faint")
     for place, answer in enumerate(votes.answers(width - 2 * MARGIN) if votes else ()):

@@ -20,8 +20,7 @@ TALL = 28
 
 def page(model: BoardModel, menu: Menu | None, width: int, height: int, speed: float = 0, status: str = "") -> Sheet:
     """The slide. A question or a menu takes the place of its words, and in a story a notice that of its keys."""
-    slide = model.slide
-    slide = slide._replace(title=_title(model, slide.title))
+    slide = model.slide._replace(title=_title(model, model.slide.title))
     status = status or _status(model)
     status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed) if speed else status
     rows = 1 + (height >= TALL)

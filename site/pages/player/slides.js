@@ -53,7 +53,7 @@
     if (question) words.append(lab.element("p", "slide-question", question.question), answers(question));
     else {
       const first = round === run.deck.rounds[0] && round.narration;
-      words.append(answer ? lab.element("p", "slide-right", answer) : lab.element("p", "slide-sentence", first || round.sentence));
+      words.append(answer ? lab.element("p", "slide-right", lab.tr("The answer: {answer}", { answer })) : lab.element("p", "slide-sentence", first || round.sentence));
       if (alone && !first) words.append(lab.element("p", "", round.narration));
     }
     made.append(lab.element("h2", "", run.title), picture, words);
@@ -134,7 +134,7 @@
 
   Object.assign(stage, { tabIndex: -1, ariaLive: "polite" });
   hall.ariaLabel = document.title;
-  bar.append(lab.action("", lab.tr("Back"), () => move(-1)), lab.action("", lab.tr("Next"), () => move(1)), count, whatIf,
+  bar.append(lab.action("", lab.tr("Back"), () => move(-1)), lab.action("", lab.tr("Forward"), () => move(1)), count, whatIf,
     lab.action("", lab.tr("Full screen (f)"), fullScreen), lab.action("", lab.tr("End the slides"), () => hall.close()));
   hall.appendChild(lab.element("div")).append(stage, aside, bar); // a dialog itself cannot fill the screen
   hall.addEventListener("close", () => {
