@@ -18,6 +18,11 @@ def both(page):
     return [(SOURCES / folder / f"{page}.md").read_text(encoding="utf-8") for folder in ("pages", "zh")]
 
 
+def without_comments(text):
+    """The text without the comments and one-line docstrings of its code, which each edition has in its own language."""
+    return re.sub(r'(  # | // ).*|""".*"""', "", text)
+
+
 def says(page, *words):
     """Whether both texts have all these words."""
     return all(each in text for text in both(page) for each in words)

@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.client import ConnectionLoss
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.locks import Lock
 from tests.conftest import missing, needs
-from tests.course.printed_examples import both, says
+from tests.course.printed_examples import both, says, without_comments
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.serving import serving
 
@@ -30,7 +30,7 @@ CURATOR = JARS / "curator-recipes.jar"
 
 
 def test_both_editions_have_the_same_three_programs():
-    english, chinese = map(TWINS.findall, both(PAGE))
+    english, chinese = (TWINS.findall(without_comments(text)) for text in both(PAGE))
     assert english == chinese
     assert len(english) == both(PAGE)[0].count("```java") == both(PAGE)[0].count("```python") == 3
 
@@ -87,6 +87,7 @@ def test_a_large_write_loses_the_connection_and_kazoos_lock_overlooks_curators(t
             kazoo = KazooClient(f"127.0.0.1:{port}")
             kazoo.start(PATIENCE)
             try:
+                assert not kazoo.Lock("/lock", extra_lock_patterns=["-lock-"]).acquire(blocking=False)
                 assert kazoo.Lock("/lock").acquire(blocking=False)
             finally:
                 kazoo.stop()

@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS
 from consensus_lab.zookeeper.testing import Ensemble, LostAnswerError, Server, server
 from tests.conftest import REPO, missing
-from tests.course.printed_examples import both
+from tests.course.printed_examples import both, without_comments
 from tests.zookeeper.serve.apache import JAR, JARS
 from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
 
@@ -52,7 +52,7 @@ def write_zkcli(folder):
 
 def test_both_languages_show_the_same_examples():
     english, chinese = both(PAGE)
-    assert examples(chinese) == EXAMPLES
+    assert examples(without_comments(chinese)) == examples(without_comments(english))
     assert len(EXAMPLES) == english.count("```python")
     assert sum(bool(shown) for _, shown in EXAMPLES.values()) == english.count("```text")
 

@@ -1,10 +1,17 @@
 """The bytes in the chapter on the wire are those of the real client and server."""
 
+import re
+import subprocess
 from itertools import product
+
+import pytest
 
 from consensus_lab.site.dials import request_bytes, special_frames, stream_cuts
 from consensus_lab.zookeeper.client import operations
-from tests.course.printed_examples import check_examples, says
+from tests.conftest import missing, needs
+from tests.course.printed_examples import both, check_examples, says
+from tests.patience import PATIENCE
+from tests.zookeeper.serve.apache import JAR
 
 
 def test_the_examples_print_what_the_page_shows(tmp_path):
@@ -36,3 +43,24 @@ def test_the_sentences_about_special_frames_name_their_real_values():
     assert (value("new", "session_id"), value("expired", "timeout")) == ("0x0", "0")
     assert value("again", "session_id") == value("granted", "session_id") != "0x0"
     assert (value("ping", "xid"), value("event", "xid"), value("event", "type")) == ("-2", "-1", "3")
+
+
+@pytest.mark.long
+def test_the_java_example_writes_the_same_bytes_and_reads_them_back(tmp_path):
+    if not JAR.exists():
+        missing("needs Apache's classes: apt install zookeeper")
+    needs("javac")
+    (example,) = {re.search(r"```java\n(.*?)```", text, re.DOTALL)[1] for text in both("wire")}
+    program = tmp_path / "Example.java"
+    program.write_text(
+        "import java.io.*; import org.apache.jute.*; import org.apache.zookeeper.proto.*;"
+        f"class Example {{ public static void main(String[] args) throws Exception {{ {example}"
+        'for (byte each : bytes.toByteArray()) System.out.printf("%02x ", each);'
+        "System.out.print(request.getPath()); } }",
+        "utf-8",
+    )
+    command = [needs("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", str(JAR), str(program)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    written, _, path = done.stdout.rpartition(" ")
+    assert path == "/a", done.stderr
+    assert says("wire", f"```text\n{written}\n")
