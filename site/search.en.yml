@@ -9,7 +9,7 @@ three-phase-commit: [3PC, three-phase commit, 3-phase commit, precommit, pre-com
 paxos: [Paxos, Basic Paxos, single-decree, Synod, proposer, acceptor, ballot, livelock, FLP]
 multi-paxos: [Multi-Paxos, MultiPaxos]
 election: [leader election, fast leader election, FastLeaderElection, FLE]
-zab: [ZAB, atomic broadcast, zxid, epoch, TRUNC, DIFF]
+zab: [ZAB, atomic broadcast, zxid, epoch, TRUNC, TRUNC+DIFF, DIFF]
 side-by-side: [Raft]
 consistency: [consistency model, causal consistency]
 linearizability: [linearizability, linearisability, linearizable, linearisable]

@@ -13,7 +13,7 @@ from tests.sentences.catalogues import FOLDER
 ROOT = Path(__file__).resolve().parents[2]
 TERMS = tomllib.loads((FOLDER / "zh" / "terms.toml").read_text("utf-8"))
 TEXTS = {
-    "pages": ("site/zh/*.md", "site/zh/*.txt", "site/*.yml", "README*.md"),
+    "pages": ("site/zh/*.md", "site/zh/*.txt", "site/map.yml", "README*.md"),  # the search knows all spellings
     "lessons": ("site/lessons/*.zh.md", "lessons/*/*.zh.md"),
     "lectures": ("consensus_lab/board/lectures/zh/*.lecture",),
     "catalogues": ("consensus_lab/language/zh/*.po",),
