@@ -44,23 +44,26 @@ def next_timer(world: World, picker: Seeded) -> str:
     """The timer that runs out first, unless a message stops it before. Empty if none is running.
 
     A timer may have a method `on_clock`, which gets its process and words it. Otherwise a user's own keeps its name.
+    Without words it is left out: it still runs, but will do nothing.
     """
-    timers = [(due, choice) for due, choice in picker.agenda(world) if isinstance(choice, Fire)]
+    timers = [(due, each) for due, each in picker.agenda(world) if isinstance(each, Fire) and _named(each, world)]
     if not timers:
         return ""
     (due, first), *_ = timers
     time = duration(due - world.now)
     nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
     who = Names(map(called, sorted(nodes)[:MOST_NAMED]))
-    process = world.processes[first.node]
-    kind, what = type(first.timer), message_text(first.timer)
-    if hasattr(kind, "on_clock"):
-        what = first.timer.on_clock(process)
-    elif kind.__module__.startswith("consensus_lab.protocols."):
-        what = timer_words().get(kind.__name__, what)
+    what = _named(first, world)
     if due <= world.now:
         return tr("{what} at {who}, due now", what=what, who=who)
     return tr("{what} at {who}, in {time}", what=what, who=who, time=time)
+
+
+def _named(fire: Fire, world: World) -> str:
+    kind, name = type(fire.timer), message_text(fire.timer)
+    if hasattr(kind, "on_clock"):
+        return str(fire.timer.on_clock(world.processes[fire.node]))
+    return timer_words().get(kind.__name__, name) if kind.__module__.startswith("consensus_lab.protocols.") else name
 
 
 def duration(microseconds: int) -> str:

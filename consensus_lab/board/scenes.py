@@ -161,6 +161,7 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
     Of several messages between two nodes the first kind stands for all, unless the same kind goes both ways. Of that
     kind the last is drawn, because the picture shows the state after it. A loss is always drawn.
     Messages that are each `for_one_slot` of a log do not replace each other, so their label counts the slots.
+    Nor do those that carry a zxid, so their label lists the zxids.
     """
     found = [arrow for step in shown if (arrow := _arrow_of(step))]
     if not found:
@@ -168,6 +169,7 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
     answers = [_arrow(sender, CLIENT, message, "arrived") for sender, to, message in _sends(steps) if to == CLIENT]
     kept: dict[tuple[Address, Address, bool], Arrow] = {}
     slots: dict[tuple[Address, Address, Fate], set[int]] = {}
+    zxids: dict[tuple[Address, Address, Fate], list[str]] = {}
     for arrow in found + answers:
         sender, to, is_lost = key = arrow.sender, arrow.to, arrow.fate == "lost"
         first = kept.get(key) or (arrow if is_lost else kept.get((to, sender, False), arrow))
@@ -178,6 +180,11 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
                 if len(same) > 1:
                     label = tr("{kind} ({count} slots)", kind=arrow.name, count=len(same))
                     kept[key] = arrow._replace(label=label)
+            elif zxid := re.fullmatch(r"[A-Z]+ (\d+\.\d+)", arrow.label):
+                zxids.setdefault((sender, to, arrow.fate), []).append(zxid[1])
+                each = [*dict.fromkeys(zxids[sender, to, arrow.fate])]
+                named = ", ".join(each) if len(each) <= 2 else f"{each[0]} … {each[-1]}"
+                kept[key] = arrow._replace(label=f"{arrow.name} {named}")
     return tuple(kept.values())
 
 

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.free.boards import free_board
+from consensus_lab.scenarios.free.typed import request_of
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.tui.board.menus import losses
 from consensus_lab.tui.board.model import BoardModel
@@ -137,3 +138,22 @@ def test_adding_a_proposer_asks_for_its_value():
     line.enter().choice()
     assert model.world.processes["p2"].value == "pizza"
     assert "p3" not in model.world.machines
+
+
+def test_a_client_that_closes_while_cut_off_hangs_up_and_pings_no_more():
+    deck = free("zookeeper", "partition c1 | zk c2")
+    inject(deck, request_of("close", "c1", deck.world(deck.last), ()))
+    gone_on(deck, 4)
+    assert "c1 gets no answer to the close request, and hangs up." in all_said(deck)
+    assert deck.scene(deck.last).timer.startswith("a ping or a reconnect at c2,")
+
+
+def test_the_timer_of_a_sleep_is_named_in_words():
+    assert any("the program's sleep at c1" in scene.timer for scene in scenes(free("zookeeper:slow-lock", 8)))
+
+
+def test_an_arrow_names_the_proposals_that_it_carries():
+    world, write = free("zab").world(0), "WriteRequest(session=3, cxid={}, operation=Increment(1))"
+    writes = [request_of(write.format(cxid), "n3", world, ()) for cxid in (2, 3, 4)]
+    assert {"PROPOSAL 1.2, 1.3", "ACK 1.2, 1.3"} <= labels(branch("zab/normal", 99, *writes[:2], rounds=4))
+    assert "PROPOSAL 1.2 … 1.4" in labels(branch("zab/normal", 99, *writes, rounds=4))

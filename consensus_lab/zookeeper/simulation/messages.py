@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 from consensus_lab.kernel import message
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.client.states import EventType
+from consensus_lab.zookeeper.client.states import EventType, KeeperState
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.simulation.described import CHANGES, Compact, Described
 from consensus_lab.zookeeper.simulation.requests import (
@@ -255,7 +255,8 @@ class Tick(Described):
     heartbeat = True
 
     def on_clock(self, process: Any) -> str:
-        return tr("a ping or a reconnect")
+        is_over = process.state in (KeeperState.CLOSED, KeeperState.EXPIRED_SESSION, KeeperState.AUTH_FAILED)
+        return "" if is_over else tr("a ping or a reconnect")
 
     def deed(self, to: str) -> str:
         return tr("waits a while")
@@ -277,7 +278,7 @@ class Slept(Described):
         return tr("{to} has slept enough", to=to)
 
     def on_clock(self, process: Any) -> str:
-        return "zk.sleep"
+        return tr("the end of the program's sleep")
 
 
 @message

@@ -239,6 +239,7 @@ def of_clients(
             "unaware": tr("the answer that gave {who} the lock is lost", who=who),
             "lost": tr("{who} {who:loses its connection|lose their connections}", who=who),
             "silence": tr("{who} {who:hears|hear} nothing from the server and {who:hangs|hang} up", who=who),
+            "closed": tr("{who} {who:gets|get} no answer to the close request, and {who:hangs|hang} up", who=who),
             "expired": tr("{who} {who:learns that its session has|learn that their sessions have} expired", who=who),
             "connected": tr("{who} {who:is|are} connected", who=who),
             "finished": tr("{who} {who:has|have} finished", who=who),
@@ -254,6 +255,8 @@ def _of_connection(event: Event, name: Address, is_served: bool) -> Iterator[str
     state = changes[-1].after.state if changes else None
     if state is KeeperState.CONNECTING:
         yield "silence" if isinstance(changes[-1].word, m.Tick) else "lost"
+    elif state is KeeperState.CLOSED and isinstance(changes[-1].word, m.Tick | m.HungUp | Disconnected):
+        yield "closed"
     elif state is KeeperState.EXPIRED_SESSION and not is_served:
         yield "expired"
     elif state is KeeperState.CONNECTED and not is_served:
