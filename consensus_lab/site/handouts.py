@@ -59,11 +59,7 @@ def handout_pages(own: Sequence[Lesson] = ()) -> dict[str, str]:
 
 def handout_titles() -> dict[str, str]:
     """How other pages name these pages in a sentence."""
-    return {f"lesson-{lesson.short}": _label(lesson) for lesson in lessons()}
-
-
-def _label(lesson: Lesson) -> str:
-    return tr("lesson {number}", number=number_of(lesson))
+    return {f"lesson-{lesson.short}": tr("lesson {number}", number=number_of(lesson)) for lesson in lessons()}
 
 
 def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
@@ -94,7 +90,8 @@ def page(lesson: Lesson) -> str:
     handout = with_story_links(CHAPTERS.sub("](", whole_handout(lesson)), beside)
     sections = re.split(r"^(?=## )", handout, flags=re.MULTILINE)
     sections[0] = sections[0].replace("\n", f"\n\n{invitation(lesson)}\n\n{OPENING}\n", 1)
-    label = f'<p class="chapter-number" data-search-exclude><b>✎ {_label(lesson)}</b></p>'
+    number = tr("lesson {number}", number=number_of(lesson))
+    label = f'<p class="chapter-number" data-search-exclude><b>✎ {number}</b></p>'
     parts = [label, *sections[:2], body_of(beside), *sections[2:]]  # the runs follow the story, before the exercises
     if lesson.name not in NEEDS_SERVERS:
         start = tr("Press **Do it here** at the top of this page. Or, with the installed program:") + f"\n\n{start}"
