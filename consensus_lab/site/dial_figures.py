@@ -71,7 +71,8 @@ def _start(control: Control) -> int:
     return 0 if control.start is None else list(control.values).index(control.start)
 
 
-def _first(name: str) -> Slide:
+def first_slide(name: str) -> Slide:
+    """The position in which a dial opens."""
     dial, slides = _made(name, language())
     place = 0
     for control in dial.controls:
@@ -81,7 +82,7 @@ def _first(name: str) -> Slide:
 
 def dial_figure(name: str) -> str:
     """The figure. Without JavaScript, and on paper, it shows the first position."""
-    dial, first, file = dial_of(name), _first(name), f"{FOLDER}/dial.{name}"
+    dial, first, file = dial_of(name), first_slide(name), f"{FOLDER}/dial.{name}"
     controls = "".join(_control(f"dial-{name}-{each.name}", each) for each in dial.controls)
     return "\n".join(
         (
@@ -118,7 +119,7 @@ def _control(key: str, control: Control) -> str:
 
 def dial_files(name: str) -> dict[str, str]:
     """The files that the figure needs beside the page, by their paths."""
-    file, first = f"{FOLDER}/dial.{name}", _first(name)
+    file, first = f"{FOLDER}/dial.{name}", first_slide(name)
     positions = [
         {"sentence": slide.sentence, "wide": svg(slide, WIDE), "narrow": svg(slide, NARROW)}
         for slide in slides_of(name)

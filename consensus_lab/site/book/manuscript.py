@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from html import escape
-from itertools import groupby
+from itertools import groupby, product
 from pathlib import Path
 from string import Template
 from urllib.parse import urljoin, urlsplit
@@ -16,12 +16,12 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg import NARROW, svg
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.chapters import Chapter
+from consensus_lab.site.dial_figures import dial_of, first_slide, slides_of
 from consensus_lab.site.figures import cover_of, performed
 
 ONLY_ON_SCREEN = (
     ".headerlink, .md-content__button, .md-tags, .course-slides, .course-done, .course-onward, .story-text, "
-    ".write-first summary, #practise, #practise + p, .practise, figure.shell, .story-asks .story-summary, script, "
-    "input[type=range]"
+    ".write-first summary, #practise, #practise + p, .practise, figure.shell, .story-asks .story-summary, script"
 )
 ANSWERS = "details.tip, .write-first"
 CHAPTER = '<section class="md-typeset" id="{page}" style="page: {page}">{text}</section>'
@@ -77,6 +77,21 @@ def strip(name: str) -> str:
     return f'<div class="strip">{"".join(panels)}</div><code class="play">consensus-lab play {name}</code>'
 
 
+def dial_strip(name: str) -> str:
+    """A figure with sliders: the position in which it opens, and two others with other outcomes."""
+    controls, first = dial_of(name).controls, first_slide(name)
+    settings = product(*([f"{each.label}: {value}" for value in each.values.values()] for each in controls))
+    slides = list(zip(slides_of(name), settings, strict=True))
+    others = list({slide.sentence: slide for slide, _ in slides if slide.sentence != first.sentence}.values())
+    chosen = {id(slide) for slide in (first, *others[(len(others) - 1) // 2 :][:1], *others[-1:])}
+    panels = (
+        f"<div>{svg(slide, NARROW)}<p><b>{escape(' · '.join(words))}</b><br>{escape(slide.sentence)}</p></div>"
+        for slide, words in slides
+        if id(slide) in chosen
+    )
+    return f'<div class="strip">{"".join(panels)}</div>'
+
+
 def _fit_for_paper(text: BeautifulSoup, chapter: Chapter) -> None:
     for element in text.select(ONLY_ON_SCREEN):
         element.extract()
@@ -86,10 +101,8 @@ def _fit_for_paper(text: BeautifulSoup, chapter: Chapter) -> None:
         caption.insert(0, _parsed(f'<b class="figure-number">{chapter.number}.{number}</b>'))
     for fold in text.select("details"):
         fold["open"] = ""
-    for image in text.select("img"):
-        del image["loading"]
-    for field in text.select("input[name]"):  # two chapters may have groups of one name
-        field["name"] = f"{chapter.page}-{field['name']}"
+    for dial in text.select("board-dial"):
+        dial.replace_with(_parsed(dial_strip(str(dial["data-name"]).removeprefix("dial "))))
 
 
 def _link(text: BeautifulSoup, page: str, pages: Sequence[str], address: str) -> None:
