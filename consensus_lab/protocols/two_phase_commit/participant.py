@@ -51,7 +51,8 @@ class Participant(Process):
 
     def waits_for(self) -> Iterator[Awaited]:
         if self.state is State.READY:
-            yield Awaited("the decision", everyone({self.coordinator}))
+            may_give_up = type(self).inquire is not Participant.inquire  # of another rule we cannot say that it blocks
+            yield Awaited("the decision", everyone({self.coordinator}), timeout_ends=may_give_up)
 
     # -- phase 1 -------------------------------------------------------------------------------------------------------
 
