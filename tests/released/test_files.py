@@ -18,10 +18,12 @@ from consensus_lab.zookeeper.serve.recordings.merging import merge
 from consensus_lab.zookeeper.serve.recordings.reading import read_recordings
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.recovery import recover
+from tests.cli.test_commands import invoke
 
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
 THIRD = STORED.with_name("0.3.0")
+FOURTH = STORED.with_name("0.4.0")
 TRACES = sorted([*STORED.parent.glob("*/traces/*.trace"), *STORED.glob("lesson/.consensus-lab/*.trace")])
 
 
@@ -37,10 +39,16 @@ def test_a_trace_is_followed_to_its_end(path: Path):
     assert len(replayed.trace) == len(record.lines) > 0
 
 
-@pytest.mark.parametrize("name", ["my_story.txt", "my_story.py"])
+@pytest.mark.parametrize("name", ["my_story.txt", "my_story.py", "../0.4.0/problem.txt"])
 def test_a_scenario_goes_as_it_says(name: str):
     performance = load_scenario(str(STORED / name)).perform()
     assert (performance.failure, performance.violations) == (None, ())
+
+
+def test_a_lecture_is_played_for_its_notes():
+    shown = invoke("play", str(FOURTH / "my.lecture"), "--notes")
+    assert shown.exit_code == 0
+    assert "Let the hall choose the faults." in shown.output
 
 
 @pytest.mark.parametrize("path", sorted(STORED.glob("journals/*.journal")), ids=named)

@@ -12,6 +12,7 @@ from selenium.webdriver.support.ui import Select
 
 from consensus_lab.board.legend import marks
 from consensus_lab.scenarios.scenario import load_scenario
+from tests.released.test_files import FOURTH
 from tests.site.conftest import look
 from tests.site.player import Figure
 from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401
@@ -106,6 +107,12 @@ def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, addres
     assert browser.execute_async_script(RUN) == []
     ActionChains(browser).send_keys(Keys.ESCAPE).perform()
     assert browser.switch_to.active_element == board.find(".tp-explain")
+
+
+def test_a_link_that_was_made_with_a_release_opens(browser, address):
+    board = visit(browser, address + (FOURTH / "playground.link").read_text().strip()).started()
+    assert "crash n3" in board.choices
+    board.said("[data-node=n2]", "leader")
 
 
 def test_a_link_of_the_first_version_opens_and_its_code_can_be_declined(browser, address):

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from tests.released.test_files import FOURTH
 from tests.site.workbench.student import RIGHT, SHIPPED, answered
 
 pytestmark = pytest.mark.long
@@ -145,3 +146,16 @@ def test_code_in_a_link_is_shown_first_and_never_stored(student):
         assert student.text == text
     student.type("x")
     assert (stored(student)["files"], earlier(student)) == ({"exercise.py": "# mine"}, [])
+
+
+def test_work_that_was_stored_exported_or_shared_with_a_release_opens(student, address):
+    store(student, (FOURTH / "browser_storage.json").read_text("utf-8"))
+    student.visit()
+    assert student.text == "# 座位"
+    student.paste("# later")
+    student.menu("import")
+    assert student.upload(FOURTH / "browser_progress.json") == ""
+    assert student.text == "# 座位"
+    student.browser.get(address + (FOURTH / "lesson.link").read_text().strip())
+    student.until(lambda: not student.all(".work"))
+    assert "# 座位" in student.read("dialog")
