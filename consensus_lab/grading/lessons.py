@@ -240,7 +240,7 @@ def _exercise(number: int, node: ast.ClassDef) -> Exercise:
     more = tuple(other.name for other in others if _is_open(other))
     label, _, question = (ast.get_docstring(node) or "").partition("\n")[0].partition(": ")
     base = next((base.id for base in node.bases if isinstance(base, ast.Name)), "")
-    question = translated(question[:1].upper() + question[1:])
+    question = translated(question if question[1:2].isdigit() else question[:1].upper() + question[1:])  # p1 is a node
     return Exercise(number, node.name, rule.name, question, base, more, warm_up=label.startswith("Warm-up"))
 
 

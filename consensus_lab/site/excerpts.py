@@ -39,7 +39,7 @@ def excerpt(name: str, path: str) -> str:
     for page, number, exercise, originals in _exercises():
         if any(each in originals or ELSEWHERE.get(each.__qualname__) == exercise for each in functions):
             link = f'<a href="{page}.html#do&amp;exercise={number}">{tr("exercise {number}", number=number)}</a>'
-            words = tr("**Write it first:** `{name}` answers {exercise}.", name=found.__name__, exercise=link)
+            words = tr("**Write it first:** `{name}` solves {exercise}.", name=found.__name__, exercise=link)
             folded = f"<details markdown>\n<summary>{tr('Show the code')}</summary>\n\n{block}\n\n</details>"
             return f'<div class="write-first" markdown>\n\n{words}\n\n{folded}\n\n</div>'
     return block
