@@ -15,6 +15,18 @@
   document.addEventListener("DOMContentLoaded", () => {
     repair();
     for (const line of document.querySelectorAll(".highlight code > span[id]")) line.style.setProperty("--indent", /^ */.exec(line.textContent)[0].length); // for code.css
+    for (const block of document.querySelectorAll(".highlight.language-text")) {
+      // Wrapping would tear trees and arrows apart. Columns are kept, too, if they are still legible after shrinking.
+      const text = block.querySelector("code").textContent;
+      const columns = Math.max(...text.split("\n").map((line) => line.replace(/[\u3000-\u9fff\uff00-\uffef]/g, "  ").length));
+      const drawn = /^\/.*\n {2}|---[>+]|_{5}|\.{8}|<- {2}/.test(text) || (columns <= 68 && /├|^\S+ {6,}\S/.test(text));
+      block.classList.toggle("text-drawing", drawn);
+      block.style.setProperty("--columns", columns);
+      for (const line of block.querySelectorAll("code > span[id]")) {
+        const option = /^ {2}-.{1,30}? {2,}/.exec(line.textContent); // in a command's help, the description stays in its column
+        if (option) line.style.setProperty("--indent", option[0].length);
+      }
+    }
     const article = document.querySelector(".md-content");
     // The theme adds its own parts later. What a figure changes needs no repair.
     const others = ({ target }) => !target.closest("trace-player");
