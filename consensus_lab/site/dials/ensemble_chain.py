@@ -56,5 +56,5 @@ def dial() -> Dial:
         cells = {(row, node): chip for node in columns for row, chip in _chips(node, before, world).items()}
         return Shown(Board({}, Grid(ROWS, columns, cells)), sentences[step - 1])
 
-    steps = Control("step", tr("After step"), {at: str(at) for at in range(1, len(STEPS) + 1)}, slider=True)
+    steps = Control("step", tr("After step"), {at: str(at) for at in range(1, len(STEPS) + 1)}, slider=True, start=4)
     return Dial(tr("One write through two chains"), (steps,), show)

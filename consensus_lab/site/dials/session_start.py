@@ -165,5 +165,5 @@ def _sentences() -> tuple[str, ...]:
 def dial() -> Dial:
     """A slider over the steps."""
     shown = [Shown(*each) for each in zip(Start().boards, _sentences(), strict=True)]
-    steps = Control("step", tr("After step"), {at: str(at + 1) for at in range(len(shown))}, slider=True)
+    steps = Control("step", tr("After step"), {at: str(at + 1) for at in range(len(shown))}, slider=True, start=5)
     return Dial(tr("A session begins, in sixteen steps"), (steps,), lambda step: shown[step])

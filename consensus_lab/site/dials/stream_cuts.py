@@ -29,5 +29,5 @@ def show(count: int) -> Shown:
 def dial() -> Dial:
     """A slider over the stream."""
     counts = {count: str(count) for count in range(1, len(STREAM) + 1)}
-    arrived = Control("count", tr("Bytes that have arrived"), counts, slider=True, start=10)
+    arrived = Control("count", tr("Bytes that have arrived"), counts, slider=True, start=29)
     return Dial(tr("Two requests in one stream"), (arrived,), show)

@@ -145,7 +145,7 @@ def dial() -> Dial:
     )
     folders = {"used": tr("has old files"), "empty": tr("is empty"), "no snapshots": tr("has lost its snapshots")}
     controls = (
-        Control("step", tr("After step"), dict(enumerate(words)), slider=True),
+        Control("step", tr("After step"), dict(enumerate(words)), slider=True, start=3),
         Control("folder", tr("The data folder"), folders),
     )
     return Dial(tr("A lone server starts"), controls, show)

@@ -53,4 +53,4 @@ def show(steps: int) -> Shown:
 def dial() -> Dial:
     """A slider over the writes."""
     writes = dict(enumerate(("create /a", "create /a/b", "create -e /a/c", "closeSession"), 1))
-    return Dial(tr("Inside a DataTree"), (Control("steps", tr("After step"), writes, slider=True),), show)
+    return Dial(tr("Inside a DataTree"), (Control("steps", tr("After step"), writes, slider=True, start=3),), show)
