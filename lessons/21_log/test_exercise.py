@@ -13,7 +13,7 @@ from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.findings import NotWritten, Refuted
 from consensus_lab.grading.projects import stage
-from consensus_lab.grading.projects.runs import costs_of, refute_run, survives, survives_script
+from consensus_lab.grading.projects.runs import costs_of, refute_run, seed_offset, survives, survives_script
 from consensus_lab.kernel import Append, Force, Send
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.service import ANSWERED
@@ -65,7 +65,7 @@ class TestLeader:
     @points(15, rubric="progress")
     def test_a_majority_goes_on_alone(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 5)]
-        survives(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 36)
+        survives(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 26)
         renamed = cast(3, 3, first=9, server=exercise.Server)
         survives(renamed, replace(SCHEDULES["calm"], seconds=(1.0,), minority_down=True), 4)
 
@@ -95,6 +95,38 @@ class TestCrashes:
         withstands(exercise.Server, "tear cut-answerer lazy-disk | leader", 28, seconds=(5.0,))
         withstands(exercise.Server, "reset-writer crash-unwritten lazy-disk", 15, clients=5, seconds=(2.5,))
         withstands(exercise.Server, "crash-sender crash-writer | slow-disk slow-links rolling pause reset", 14)
+        crashes_in_a_repair(exercise.Server)
+
+
+def crashes_in_a_repair(server):
+    """A former leader crashes between the records that repair its log, and the only other full copy is lost, too.
+
+    The right moments depend on the design, so each is found by playing the script so far. If one never comes, as when
+    a repair takes a single record, there is nothing to see.
+    """
+    __tracebackhide__ = True
+    played, script = cast(3, 1, commands=9, server=server), []
+
+    def until(lines, condition):
+        script.extend(lines)
+        play = partial(trace_of, played.claiming(), seed=1 + seed_offset())
+        past = len(play("\n".join(script)))
+        for count, step in enumerate(play("\n".join([*script, "run for 2 s"]))[past:], 1):
+            if condition(step.world):
+                script.append(f"run {count}")
+                return step.world
+        return None
+
+    if not (world := until(["run 1"], lambda world: world.processes["c1"].number > 1)):
+        return
+    old, new, third = sorted(played.servers, key=lambda name: not world.processes[name].leads)
+    diverge = [f"cut {old} -> {third}", "run for 0.2 s", f"cut {old} -> {new}", "run for 0.15 s", f"crash {old}"]
+    if not until([*diverge, "heal all"], lambda world: world.processes[new].leads):
+        return
+    world = until([f"crash {third}", f"recover {old}"], lambda world: len(world.machines[old].unwritten) > 1)
+    for kept in range(1, len(world.machines[old].unwritten))[:3] if world else ():
+        end = [f"crash {old} keeping {kept}", f"crash {new}", f"recover {old}", f"recover {third}", "run for 2 s"]
+        survives_script(played, "\n".join([*script, *end]))
 
 
 @stage

@@ -268,3 +268,15 @@ class WritesItsTermOnlyWithAVote(Server):
         if term > self.term:
             self.change(TermRecord(term, None))
             self.step_down(ctx)
+
+
+@bug("Crashes")
+class RewritesItsLogInTwoSteps(Server):
+    """at a conflict one record clears its log and the next one refills it, so a crash between them loses entries"""
+
+    def save(self, record, ctx):
+        if isinstance(record, LogRecord) and record.keep < self.length():
+            start = self.snapshot.index
+            record = LogRecord(start, (*self.log[: record.keep - start], *record.entries))
+            super().save(LogRecord(start, ()), ctx)
+        super().save(record, ctx)

@@ -122,6 +122,8 @@ class TestFastReads:
         withstands(exercise, "power | lazy-disk reset", 10)
         withstands(exercise, "leader | rolling reset", 10)
         loses_what_a_read_sends(stores(exercise, calls=0))
+        reopens_a_read(stores(exercise, calls=0))
+        delivers_an_old_read(stores(exercise, calls=0))
         leads_again(stores(exercise, clients=5, calls=0))
 
 
@@ -213,6 +215,26 @@ def loses_what_a_read_sends(played, seed=1):
     script = [*links("cut", [leader], others), *links("cut", ["c2"], others), "submit c2 Call(Get(x))"]
     script += ["run for 0.05 s", *links("reset", [leader], others), "heal all"]
     answers_all(played, script, seed)
+
+
+def reopens_a_read(played, seed=1):
+    """A retry arrives after its read was answered, and what it sends is lost. It must not block the next read."""
+    __tracebackhide__ = True
+    leader, *others = servers = leader_first(played, seed)
+    script = [*links("cut", servers, ["c2"]), "submit c2 Call(Get(x))", "run for 0.15 s", f"cut c2 -> {leader}"]
+    script += ["run for 0.7 s", *links("heal", servers, ["c2"]), "run for 0.05 s", *links("cut", [leader], others)]
+    script += [f"heal c2 -> {leader}", "run for 0.05 s", *links("reset", [leader], others), "heal all"]
+    answers_all(played, [*script, "submit c2 Call(Get(x))"], seed)
+
+
+def delivers_an_old_read(played, seed=1):
+    """An old read reaches a new leader while its client is retrying a later write, which must still count once."""
+    __tracebackhide__ = True
+    leader, *others = servers = leader_first(played, seed)
+    script = [*links("cut", ["c1"], others), "submit c1 Call(Get(x))", "run for 0.15 s", *links("cut", servers, ["c1"])]
+    script += ["submit c1 Call(Add(x, 10))", "run for 0.15 s", f"reset {leader} -> c1", f"crash {leader}"]
+    script += [*call("c2", "Get(x)"), *links("heal", ["c1"], others), "run for 1 s", "heal all"]
+    answers_all(played, [*script, "submit c2 Call(Get(x))"], seed)
 
 
 def answers_all(played, script, seed):

@@ -356,3 +356,22 @@ class SplitsAKeyAtItsSpace(Store):
     def apply(self, entry, ctx):
         if len((entry.command or b"").split()) <= 5:
             super().apply(entry, ctx)
+
+
+@bug("FastReads")
+class KeepsAnAbandonedRead(Store):
+    """does not replace a client's open read with its next one, though nobody will retry the old one"""
+
+    def read(self, request, ctx):
+        kept = self.reads.get(request.client, request)
+        super().read(request, ctx)
+        self.reads[request.client] = kept
+
+
+@bug("FastReads")
+class PutsReadsIntoItsTable(Store):
+    """stores the reply to a fast read in its table, where a late one replaces that of a newer write"""
+
+    def finish(self, read, ctx):
+        self.replies[read.client] = Reply(read.number, self.execute(read.operation))
+        super().finish(read, ctx)

@@ -365,3 +365,15 @@ class StopsAtAVanishedWorker(Program):
                 taken.add(task.decode())
                 free |= {} if task else {worker: stat.version}
         return free, taken
+
+
+@bug("OneWorker")
+class ReservesAName(Program):
+    """takes the word idle in a worker's node to mean that it has no task, though a task may have that name"""
+
+    async def next_task(self):
+        while True:
+            task, _ = await again(self.zk.get, self.mine, watch=(changed := Watcher()))
+            if task not in (b"", b"idle"):
+                return task.decode()
+            await changed

@@ -47,6 +47,7 @@ CAUSES = {
     "RereadsAllResults": "COSTS: one task has taken more than 60 requests, most of them from c1",
     "SplitsAtAColon": "NoNodeError: /tasks/",
     "StopsAtAVanishedWorker": "NO WASTE",
+    "ReservesAName": "idle has no result",
     "TriesThreeTimes": "NO WASTE",
     "RemembersItsLastTerm": "NodeExistsError",
 }

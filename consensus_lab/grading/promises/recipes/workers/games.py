@@ -22,6 +22,8 @@ MOST_POINTS = 60
 IN_A_ROW = 12
 ODD_TASKS = {"t1": ECHO, "t10": ECHO + b" \xff\0:,|/\n", " a:b,c;d|e=f@g#h_i-j.k+l~'\"\\ ": b"job", "t": b""}
 """Names, data and results that are empty, begin alike, or contain whatever a program may use as a separator."""
+STATUS_WORDS = ("idle", "IDLE", "free", "FREE", "ready", "busy", "done", "none", "None", "null", "0", "-")
+"""Valid names of tasks, which a program may also use to say that a worker has none."""
 
 
 def withstands(program: type, trouble: Trouble, runs: int) -> None:
@@ -50,6 +52,8 @@ def _games(program: type, trouble: Trouble, runs: int) -> Iterator[Game]:
     odd: list[Act] = [partial(case.submits, task=name, data=data) for name, data in ODD_TASKS.items()]
     for acts in ([*case.starts, *case.tasks], [*case.tasks, *case.starts], [*case.starts, *odd]):
         yield _with_slow_work(game(), acts)
+    for word in STATUS_WORDS if trouble == Trouble() else ():
+        yield game().play((), [*case.starts, partial(case.submits, task=word, data=b"job")])
     yield from _each_fault(program, case) if trouble.losses else ()
     if trouble.losses and not trouble.mortal:
         yield from (always_lost(game(), requests) for requests in (WRITES, READS))
