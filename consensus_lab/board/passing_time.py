@@ -52,7 +52,9 @@ def next_timer(world: World, picker: Seeded) -> str:
     (due, first), *_ = timers
     time = duration(due - world.now)
     nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
-    who = Names(map(called, sorted(nodes)[:MOST_NAMED]))
+    who = Names(map(called, sorted(nodes)))
+    if len(who) > MOST_NAMED:
+        who = Names([*who[: MOST_NAMED - 1], tr("{count} others", count=len(who) - MOST_NAMED + 1)])
     what = _named(first, world)
     if due <= world.now:
         return tr("{what} at {who}, due now", what=what, who=who)

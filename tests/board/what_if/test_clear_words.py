@@ -90,3 +90,14 @@ def test_a_reopened_trace_leaves_out_the_requests_that_its_story_does(tmp_path):
     story, path = open_session("transactions/commits"), tmp_path / "saved.trace"
     path.write_text(trace_text(story, story.branch), encoding="utf-8")
     assert [to for to, _ in open_session(str(path)).picker.unasked] == ["t2"]
+
+
+def test_a_write_to_a_store_that_is_down_is_told():
+    words = "The store is down, so the write of c1 gets no answer"
+    assert words in all_said(free("zookeeper:fencing", 1, "crash store", 3))
+    assert words not in all_said(free("zookeeper:fencing", 3, "crash store", 3))
+
+
+@pytest.mark.parametrize(("count", "who"), [(3, "p1, p2 and p3"), (4, "p1, p2 and 2 others")])
+def test_the_next_timer_counts_the_nodes_that_it_does_not_name(count, who):
+    assert f"at {who}, in" in scenes(free("two-phase-commit", "crash coordinator", participants=str(count)))[-1].timer

@@ -64,6 +64,9 @@ def say(event: Event) -> str | None:
     facts += _facts(event, of_clients(event, served, held=holding), RESULT)
     lived = [(name, at) for name in client_names(event.after) for at in past(event.after, name, _count(event, name))]
     facts += _facts(event, failures(lived))
+    if all(view.processes.get(STORE) is None for view in (event.before, event.after)):
+        writers = (name for name, at in lived for word in at.outcome.aside if isinstance(word, m.Write))
+        facts += (fact("The store is down, so the write of {who} gets no answer.", who=name) for name in writers)
     return told(facts or _facts(event, _of_arrivals(event))) or None
 
 
