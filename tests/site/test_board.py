@@ -21,11 +21,12 @@ PAGES = sorted(
     page.stem for page in (SOURCES / "pages").glob("*.md") if page.read_text("utf-8").count("<!-- trace:") > 1
 )
 MEASURE = """
-  const figure = player.closest("figure"), faults = new Set(), heights = new Set([figure.offsetHeight]);
+  const height = () => player.closest("figure").getBoundingClientRect().height.toFixed(1);
+  const figure = player.closest("figure"), faults = new Set(), heights = new Set([height()]);
   const room = innerHeight - document.querySelector(".md-header").offsetHeight;
   player.deck.rounds.forEach((_, round) => {
     player.goRound(round);
-    heights.add(figure.offsetHeight);
+    heights.add(height());
     const svg = player.querySelector(".tp-board svg"), edge = svg.getBoundingClientRect(), scale = svg.getScreenCTM().a;
     const texts = [...svg.querySelectorAll("text")].map((text) => {
       const { left, right, top, bottom } = text.getBoundingClientRect(), size = text.getAttribute("font-size") * scale;

@@ -148,5 +148,5 @@ def _of_leader(view: View, me: Address, peers: dict[Address, Any]) -> Chip:
         return Chip(tr("{me} is elected, but no quorum follows it yet.", me=me), "amber")
     who = following(view, me) & leader.learners & leader.quorum.members
     if not leader.quorum.reached(who):
-        return Chip(tr("{me} has lost its quorum, and does not know that yet.", me=me), "amber")
+        return Chip(tr("{me} cannot reach a quorum, and does not know that yet.", me=me), "amber")
     return Chip(tr("{me} leads a quorum: {who}.", me=me, who=Names(sorted(who))), "green")

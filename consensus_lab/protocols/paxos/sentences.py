@@ -95,7 +95,7 @@ def _of_acceptors(step: Arrival) -> Iterator[Fact]:
                 ballot=brief(ballot),
             )
         case m.Accept(_, value) if step.old.accepted == step.message and step.sends(m.Accepted):
-            yield step.fact("{who} only {who:repeats its vote|repeat their votes} for {what}.", what=brief(value))
+            yield step.fact("{who} {who:repeats its vote|repeat their votes} for {what}.", what=brief(value))
         case m.Accept(ballot, value):
             yield step.fact(
                 "{who} {who:votes|vote} for {value} in ballot {ballot}."

@@ -182,7 +182,7 @@ def _caution(view: View) -> Chip:
     for me, peer in up.items():
         serves = peer.leads and peer.zab_state is ZabState.BROADCAST
         if serves and not peer.quorum.reached(following(view, me)):
-            return Chip(tr("{me} has lost its quorum, and has not stepped down yet.", me=me), "amber")
+            return Chip(tr("{me} cannot reach a quorum, and has not stepped down yet.", me=me), "amber")
     for me, peer in up.items():
         epoch, counter = peer.proposal.zxid
         if peer.state is m.State.LOOKING and me in peer.quorum.members and epoch > 0 and not counter:

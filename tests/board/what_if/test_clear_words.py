@@ -27,8 +27,8 @@ def until_sent(deck, kind):
 @pytest.mark.parametrize(
     ("story", "at", "fault", "kind", "words"),
     [
-        ("paxos/one-proposer", 1, "duplicate", "Accept", "only repeats its vote for red"),
-        ("multi-paxos/normal", 4, "duplicate", "Accept", "only repeats its vote for"),
+        ("paxos/one-proposer", 1, "duplicate", "Accept", "repeats its vote for red"),
+        ("multi-paxos/normal", 4, "duplicate", "Accept", "repeats its vote for"),
         ("multi-paxos/normal", 3, "duplicate", "Request", "is already working on"),
         ("multi-paxos/normal", 4, "drop", "Reply", "recognizes the request of c1, and does not apply it again"),
     ],

@@ -75,13 +75,13 @@ def test_an_observer_is_not_said_to_vote():
 
 
 def test_paused_followers_are_no_quorum():
-    assert "n3 has lost its quorum" in notes(free("election", 8, "pause n1", "pause n2"))
+    assert "n3 cannot reach a quorum" in notes(free("election", 8, "pause n1", "pause n2"))
 
 
 def test_zab_explains_a_star_without_a_quorum_and_a_zxid_without_a_write():
     deck = branch("zab/trunc", 1000, rounds=3)
     inject(deck, "partition n2 | n1 n3")
-    assert "n2 has lost its quorum" in notes(deck)
+    assert "n2 cannot reach a quorum" in notes(deck)
     deck = branch("zab/forwarded-from-newleader-on", 0, "crash n2", rounds=12)
     inject(deck, "recover n2")
     inject(gone_on(deck, 10), "crash n3")
