@@ -71,22 +71,22 @@ def _start(control: Control) -> int:
     return 0 if control.start is None else list(control.values).index(control.start)
 
 
-def first_slide(name: str) -> Slide:
-    """The position in which a dial opens."""
+def slide_at(name: str, places: tuple[int, ...] = ()) -> Slide:
+    """The position with each control at its place, by default the one in which the dial opens."""
     dial, slides = _made(name, language())
     place = 0
-    for control in dial.controls:
-        place = place * len(control.values) + _start(control)
+    for control, own in zip(dial.controls, places or map(_start, dial.controls), strict=True):
+        place = place * len(control.values) + own
     return slides[place]
 
 
 def dial_figure(name: str) -> str:
     """The figure. Without JavaScript, and on paper, it shows the first position."""
-    dial, first, file = dial_of(name), first_slide(name), f"{FOLDER}/dial.{name}"
+    dial, first, file = dial_of(name), slide_at(name), f"{FOLDER}/dial.{name}"
     controls = "".join(_control(f"dial-{name}-{each.name}", each) for each in dial.controls)
     return "\n".join(
         (
-            f'<figure class="dial" id="dial-{name}">',
+            f'<figure class="dial" id="dial-{name}" data-telling="{list(dial.telling)}">',
             f"<figcaption><strong>{with_stop(escape(dial.title))}</strong></figcaption>",
             f'<board-dial data-name="dial {name}" data-file="{file}.js" data-search-exclude>',
             f'<form class="dial-controls" autocomplete="off">{controls}</form>',
@@ -119,7 +119,7 @@ def _control(key: str, control: Control) -> str:
 
 def dial_files(name: str) -> dict[str, str]:
     """The files that the figure needs beside the page, by their paths."""
-    file, first = f"{FOLDER}/dial.{name}", first_slide(name)
+    file, first = f"{FOLDER}/dial.{name}", slide_at(name)
     positions = [
         {"sentence": slide.sentence, "wide": svg(slide, WIDE), "narrow": svg(slide, NARROW)}
         for slide in slides_of(name)

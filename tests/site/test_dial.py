@@ -31,3 +31,17 @@ def test_the_controls_pick_the_run(browser, address, language, folder, width):
     assert browser.execute_script(shown, figure) == wanted
     assert figure.find_element(By.CSS_SELECTOR, ".dial-board svg").get_attribute("aria-label") == wanted
     assert figure.size["height"] == height
+
+
+@pytest.mark.parametrize(("touched", "says"), [(False, "timeout"), (True, "success")])
+def test_scrolling_on_shows_the_point_unless_the_reader_has_touched_a_control(browser, address, touched, says):
+    browser.get(f"{address}distribution.html")
+    figure = browser.find_element(By.ID, "dial-one-call")
+    browser.execute_script("arguments[0].scrollIntoView({block: 'end'})", figure)
+    WebDriverWait(browser, PATIENCE).until(lambda _: figure.find_elements(By.CSS_SELECTOR, ".dial-board svg"))
+    if touched:
+        figure.find_element(By.TAG_NAME, "input").send_keys(Keys.SPACE)
+    scroll = "scrollBy(0, 60); requestAnimationFrame(() => arguments[1](arguments[0].getBoundingClientRect().top))"
+    while browser.execute_async_script(scroll, figure) > 0:
+        pass
+    assert says in figure.find_element(By.CSS_SELECTOR, ".dial-board svg").get_attribute("aria-label")

@@ -16,7 +16,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg import NARROW, svg
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.chapters import Chapter
-from consensus_lab.site.dial_figures import dial_of, first_slide, slides_of
+from consensus_lab.site.dial_figures import dial_of, slide_at, slides_of
 from consensus_lab.site.figures import cover_of, performed
 
 ONLY_ON_SCREEN = (
@@ -79,11 +79,12 @@ def strip(name: str) -> str:
 
 def dial_strip(name: str) -> str:
     """A figure with sliders: the position in which it opens, and two others with other outcomes."""
-    controls, first = dial_of(name).controls, first_slide(name)
-    settings = product(*([f"{each.label}: {value}" for value in each.values.values()] for each in controls))
+    dial, first = dial_of(name), slide_at(name)
+    settings = product(*([f"{each.label}: {value}" for value in each.values.values()] for each in dial.controls))
     slides = list(zip(slides_of(name), settings, strict=True))
     others = list({slide.sentence: slide for slide, _ in slides if slide.sentence != first.sentence}.values())
-    chosen = {id(slide) for slide in (first, *others[(len(others) - 1) // 2 :][:1], *others[-1:])}
+    wanted = (first, slide_at(name, dial.telling), *others[-1:], *others[(len(others) - 1) // 2 :])
+    chosen = list(dict.fromkeys(map(id, wanted)))[:PANELS]
     panels = (
         f"<div>{svg(slide, NARROW)}<p><b>{escape(' · '.join(words))}</b><br>{escape(slide.sentence)}</p></div>"
         for slide, words in slides

@@ -39,3 +39,4 @@ class Dial(NamedTuple):
     title: str
     controls: tuple[Control, ...]
     show: Callable[..., Shown]
+    telling: tuple[int, ...] = ()  # if the start shows nothing of the point: the places to which scrolling on moves it

@@ -89,4 +89,5 @@ def dial() -> Dial:
         tr("Drag the follower's last zxid across the window"),
         (Control("rule", tr("The leader"), rules), Control("last", tr("Last zxid"), ends, slider=True, start=4)),
         show,
+        telling=(0, 6),
     )

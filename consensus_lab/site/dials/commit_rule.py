@@ -74,4 +74,5 @@ def dial() -> Dial:
         tr("A client of n3 adds 5"),
         (Control("disks", tr("The leader waits for"), disks), Control("fault", tr("What goes wrong"), faults)),
         show,
+        telling=(0, 2),
     )

@@ -96,4 +96,4 @@ def dial() -> Dial:
         Control("fate", tr("The watching client"), fates, start="back"),
         Control("written", tr("Meanwhile /a"), {False: tr("stays as it is"), True: tr("is written by another")}),
     )
-    return Dial(tr("The events of a client that watches /a"), controls, show)
+    return Dial(tr("The events of a client that watches /a"), controls, show, telling=(2, 1))

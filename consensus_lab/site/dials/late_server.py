@@ -187,4 +187,4 @@ def dial() -> Dial:
         Control("behind", tr("The server of B is"), dict(enumerate(servers)), slider=True),
         Control("way", tr("What B does first"), ways),
     )
-    return Dial(tr("What B reads after A has written 1, 2 and 3"), controls, show)
+    return Dial(tr("What B reads after A has written 1, 2 and 3"), controls, show, telling=(2, 0))

@@ -44,4 +44,4 @@ def dial() -> Dial:
         "crash": tr("server crashes"),
         "slow": tr("request late"),
     }
-    return Dial(tr("Six fates of one call"), (Control("fate", tr("What happens"), fates),), show)
+    return Dial(tr("Six fates of one call"), (Control("fate", tr("What happens"), fates),), show, telling=(3,))

@@ -101,4 +101,5 @@ def dial() -> Dial:
             Control("seconds", tr("For how long"), {at: f"{at} s" for at in range(2, 15, STEP)}, slider=True, start=4),
         ),
         show,
+        telling=(0, 6),
     )

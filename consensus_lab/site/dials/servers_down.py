@@ -73,4 +73,5 @@ def dial() -> Dial:
             Control("down", tr("Voters that are down"), {count: str(count) for count in range(4)}, slider=True),
         ),
         show,
+        telling=(0, 2),
     )

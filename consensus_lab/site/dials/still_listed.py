@@ -108,4 +108,5 @@ def dial() -> Dial:
             Control("seconds", tr("Network cut for"), {at: f"{at} s" for at in (4, 8, 12)}, slider=True),
         ),
         show,
+        telling=(0, 2),
     )

@@ -98,4 +98,5 @@ def dial() -> Dial:
             Control("seconds", tr("Time since then"), {at: f"{at} s" for at in (1, 4, 8, 12, 16)}, slider=True),
         ),
         show,
+        telling=(1, 1, 4),
     )

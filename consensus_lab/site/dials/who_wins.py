@@ -78,4 +78,5 @@ def dial() -> Dial:
             Control("n3", tr("The disk of {node}", node="n3"), _words(IN_EPOCH_1 + IN_EPOCH_2), True, IN_EPOCH_2[0]),
         ),
         show,
+        telling=(0, 0, 0),
     )

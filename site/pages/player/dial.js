@@ -16,6 +16,34 @@
       this.addEventListener("submit", (event) => event.preventDefault());
       addEventListener("resize", () => this.show());
       this.show();
+      this.followScrolling();
+    }
+
+    // A dial that opens at a harmless case is a puzzle. A reader who scrolls on without trying gets its solution, just
+    // before the figure begins to leave the window.
+    followScrolling() {
+      const figure = this.closest("figure"), places = JSON.parse(figure.dataset.telling);
+      const following = new AbortController(), { signal } = following;
+      let before = scrollY;
+      addEventListener("scroll", () => {
+        const moved = scrollY - before;
+        before = scrollY;
+        if (moved <= 0 || moved > innerHeight || figure.getBoundingClientRect().top > innerHeight / 6) return; // not at a jump
+        following.abort();
+        this.querySelector("[aria-live]").setAttribute("aria-live", "off"); // a screen reader is in the text by now
+        places.forEach((place, index) => {
+          const inputs = this.querySelectorAll(".dial-control")[index].querySelectorAll("input");
+          if (inputs[0].type === "range") inputs[0].value = place;
+          else inputs[place].checked = true;
+        });
+        if (places.length) this.show();
+      }, { signal, passive: true });
+      for (const touch of ["focusin", "input"]) {
+        this.addEventListener(touch, () => {
+          following.abort();
+          this.querySelector("[aria-live]").setAttribute("aria-live", "polite");
+        });
+      }
     }
 
     // The controls are the digits of the position's number.

@@ -18,4 +18,6 @@ def dial() -> Dial:
         Control("rule", tr("The participants"), {"termination": tr("elect a backup"), "skeen": tr("decide alone")}),
     )
     title = tr("Ten seconds after the coordinator fell silent")
-    return Dial(title, controls, lambda moment, fault, rule: after_losing(cast(variant=rule), moment, fault))
+    return Dial(
+        title, controls, lambda moment, fault, rule: after_losing(cast(variant=rule), moment, fault), telling=(2, 1, 0)
+    )

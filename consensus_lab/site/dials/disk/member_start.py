@@ -80,4 +80,4 @@ def dial() -> Dial:
         Control("step", tr("After step"), dict(enumerate(words)), slider=True),
         Control("others", tr("Other servers that are up"), {count: str(count) for count in range(3)}, start=1),
     )
-    return Dial(tr("n1 starts, as one of three"), controls, show)
+    return Dial(tr("n1 starts, as one of three"), controls, show, telling=(4, 2))
