@@ -20,7 +20,7 @@
     get size() { return sizeFor(this.player); }
 
     // `onward` says that the round before was in sight.
-    show(onward) {
+    show(onward = false) {
       const { round } = this.player, picture = this.rounds[round][this.size];
       if (picture !== this.drawn || onward) {
         this.field.innerHTML = this.drawn = picture;
