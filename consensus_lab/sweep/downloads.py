@@ -95,6 +95,8 @@ def _prepared(target: Path, parts: list[str]) -> Path | None:
         return None
     parts = [re.sub(r'[\0-\x1f<>:"|?*]', "_", part) for part in parts]
     file = target.joinpath(*parts)
+    if file.is_file():  # Canvas lets a student upload two files of one name
+        file = file.with_name(file.name.replace(".", f" (file {len(os.listdir(file.parent)) + 1}).", 1))
     is_needed = python_name(file) or file.suffix.lower() == ".zip"
     (file.parent if is_needed else target / parts[0]).mkdir(parents=True, exist_ok=True)
     return file if is_needed else None

@@ -11,6 +11,7 @@ from consensus_lab.grading.reports import LENT, Report
 from consensus_lab.kernel.harmless import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.sweep.submissions import author
 from consensus_lab.sweep.tally import Row
 
 INVARIANT = re.compile(r"(?:^|: |：)([\w-]+)(?: \(|（)[^:：]{12,}[)）]")
@@ -51,12 +52,12 @@ def example_in(report: Report, traces: Path) -> Row:
 def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     """Add to each row what the list says of its student. Returns the students who are left.
 
-    Nothing is guessed: a row that fits two students, or shares its student with another row, gets none.
+    Nothing is guessed: a row that fits two students, or shares its student and lesson with another row, gets none.
     """
     claimed: list[list[Row]] = [[] for _ in students]
     spellings = [student.spellings for student in students]
     for row in rows:
-        name, _, account = row["student"].removesuffix(")").partition("(")
+        name, _, account = author(row["student"]).removesuffix(")").partition("(")
         fitting = [at for at, student in enumerate(students) if account and student.account == account]
         fitting = fitting or [at for at, known in enumerate(spellings) if letters(name) in known]
         if len(fitting) == 1:
@@ -64,5 +65,8 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     left = []
     for student, own in zip(students, claimed, strict=True):
         facts = {"id": student.id, "last_name": student.last, "first_name": student.first, "email": student.email}
-        own[0].update(facts) if len(own) == 1 else left.append(facts | {"student": student.name})
+        lessons, is_one = [row.get("lesson") for row in own], len({author(row["student"]) for row in own}) == 1
+        for row in (sure := [row for row in own if is_one and lessons.count(row.get("lesson")) == 1]):
+            row.update(facts)
+        left += [] if sure else [facts | {"student": student.name}]
     return left

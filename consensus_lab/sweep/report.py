@@ -39,8 +39,9 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     for row in in_order([row | {"item": row["student"]} for row in sweep.tally.rows if "suspicious" in row]):
         yield f"  {shortened(one_line(row['item']))}: {one_line(str(row['suspicious']))}"
     yield from dict.fromkeys(f"  {line}" for row in sweep.tally.rows for line in row.get("warnings", ()))
-    for path in ignored:
-        yield "  " + tr("not graded, no submission found in {path}", path=one_line(str(path)))
+    for name, file in sorted((r["student"], r["file"]) for r in sweep.tally.rows if " / " in r.get("student", "")):
+        yield "  " + one_line(tr("{student} is one of several submissions: {file}", student=name, file=file))
+    yield from ("  " + tr("not graded, no submission found in {path}", path=one_line(str(path))) for path in ignored)
     for row in sweep.missing or ():
         yield "  " + tr("no result for {student}", student=one_line(row["student"]))
     for name in sorted(row["student"] for row in sweep.tally.rows if sweep.missing is not None and "id" not in row):
@@ -60,6 +61,8 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
 def students(tally: Tally) -> list[Row]:
     """A row for every student, with the points and the first thing that is wrong."""
     points = {row["student"]: f"{row['score']:g}/{row['max_score']:g}" for row in tally.rows}
+    if len({row["lesson"] for row in tally.rows} - {""}) > 1:  # somebody may have handed in the wrong lesson
+        points = {row["student"]: f"{row['lesson']} {points[row['student']]:>6}" for row in tally.rows}
     wrong = {row["item"]: row["what"] for row in tally.failures}
     width = max(map(len, points.values()), default=0)
     return in_order(

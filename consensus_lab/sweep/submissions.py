@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -39,20 +40,23 @@ class Submissions:
 
 
 def submissions(paths: Iterable[Path], shown: Callable[[Path], str] = str) -> Submissions:
-    """One submission for each student, by name. A folder holds packs, files STUDENT.py, or folders STUDENT.
+    """The submissions by student. A folder holds packs, files STUDENT.py, or folders STUDENT.
 
-    Raises BadInput if there is none, if a student has two, or if a file cannot be read.
+    Several of one student are numbered, as in ``ada / 2``. Raises BadInput if there is none, or one cannot be read.
     """
-    found: dict[str, Path] = {}
-    for student, file in (each for path in paths for each in _files(path)):
-        if student in found:
-            first, second = shown(found[student]), shown(file)
-            raise BadInput(f"{student} has two submissions, {first} and {second}: name one of them")
+    found: dict[str, list[Path]] = {}
+    for student, file in dict.fromkeys(each for path in paths for each in _files(path)):
         _submission(student, file)  # an unreadable file is refused before any is graded
-        found[student] = file
+        found.setdefault(author(student), []).append(file)
     if not found:
         raise BadInput("there is no submission here: packs, files STUDENT.py, or folders with STUDENT/exercise.py")
-    return Submissions(dict(sorted(found.items())), shown)
+    named = ((f"{who} / {n}" if own[1:] else who, file) for who, own in found.items() for n, file in enumerate(own, 1))
+    return Submissions(dict(sorted(named)), shown)
+
+
+def author(name: str) -> str:
+    """``ada`` for ``ada / 2``. No name of a file has a slash."""
+    return re.sub(r"( / \d+)+$", "", name)
 
 
 def passed_over(paths: Iterable[Path]) -> list[Path]:
@@ -80,13 +84,13 @@ def _handed_in(entry: Path) -> list[Path]:
 
 
 def _answers_in(folder: Path) -> list[Path]:
-    """The answers in one student's folder: exercise.py, else any Python file, else the lesson's folder or a pack."""
+    """The answers in one student's folder: exercise*.py, else any Python file, else the lesson's folder or a pack."""
     entries = _entries(folder)
     python = [file for file in entries if python_name(file)]
     deeper = [file for entry in entries if entry.is_dir() for file in _entries(entry)]
     deepest = (file for entry in entries if entry.is_dir() for file in _answers_in(entry))
     return (
-        list(filter(_is_exercise, python))
+        _without_used([file for file in python if file.name.lower().startswith(EXERCISE)])
         or _without_used(list(filter(recognised, python)) or python)
         or _without_used(list(filter(_is_exercise, deeper)))
         or list(filter(_is_pack, entries))
@@ -145,5 +149,5 @@ def _submission(student: str, file: Path) -> Row:
         "file": str(file),
         "text": read_text(file, errors="replace"),
         "timestamp": handed_in.strftime("%Y-%m-%d %H:%M:%S UTC"),
-        **(_beside(file) if student in file.parts[-4:-1] else {}),
+        **(_beside(file) if author(student) in file.parts[-4:-1] else {}),
     }

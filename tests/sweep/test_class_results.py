@@ -122,5 +122,35 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
     published = page + "".join(file.read_text() for file in Path("class-runs").rglob("*.*"))
     assert not re.search(r"(?i)\bada\b|lovelace|nancy|lynch", published)
     played = invoke("replay", re.search(r"consensus-lab play (\S+)", page)[1])
-    assert "send Accepted" in played.output
+    assert "accept: force Accept" in played.output
     assert "must refuse" in Path("class-runs/1/run.trace").read_text()
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"ada_1_100_all.zip": zipped({"a/exercise.py": BLANK + "#a", "b/exercise.py": BLANK + "#b"})},
+        {"ada_1_100_exercise.py": "#a", "ada_1_101_exercise-1.py": "#b"},
+        {"ada_1_assignsubmission_file/exercise.py": "#a", "ada_1_assignsubmission_file/exercise (1).py": "#b"},
+        {"ada_1_100_exercise.py": "#a", "ada_1_101_Exercise_final.py": "#b", "ada_1_102_test_exercise.py": "#c"},
+    ],
+)
+def test_no_answer_of_a_student_is_dropped_or_stops_the_class(files):
+    folder = sorted_out(download(files | {"bob_2_200_exercise.py": ""}), Path("sorted"), open_packs=False)
+    found = submissions([folder])
+    assert list(found.files) == ["ada (1) / 1", "ada (1) / 2", "bob (2)"]
+    assert {row["text"][-2:] for row in found} == {"#a", "#b", ""}
+
+
+@pytest.mark.long
+def test_two_lessons_give_two_marks_but_two_versions_are_left_to_the_teacher():
+    ping, commit = find_lesson("ping").read("exercise.py") + ")", BLANK + ")"
+    files = {"ada_1_100_a.py": ping, "ada_1_101_b.py": commit, "bob_2_200_a.py": ping, "bob_2_201_b.py": ping}
+    Path("list.csv").write_text("Student,ID,SIS User ID\nAda,1,A1\nBob,2,B2\n")
+    shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, "--csv", "g.csv").output
+    rows = csv.DictReader(Path("g.csv").read_text().splitlines())
+    assert [(row["student_id"], row["assignment"][:2]) for row in rows] == [
+        ("A1", "00"), ("A1", "01"), ("bob (2) / 1", "00"), ("bob (2) / 2", "00"), ("B2", "")
+    ]  # fmt: skip
+    assert re.search(r"ada \(1\) / 2 +01_two_phase_commit +0/", shown)
+    assert f"bob (2) / 2 is one of several submissions: {Path('all.zip/bob (2)/b.py')}" in shown

@@ -41,11 +41,10 @@ def test_a_folder_holds_files_or_folders_called_after_students(tmp_path: Path) -
     assert submissions([tmp_path / "bob"])[0]["student"] == "bob"
 
 
-def test_two_files_of_one_student_are_refused(tmp_path: Path) -> None:
+def test_two_files_of_one_student_are_both_kept(tmp_path: Path) -> None:
     hand_in(tmp_path / "ada.py")
     hand_in(tmp_path / "more" / "ada.py")
-    with pytest.raises(BadInput, match="ada has two submissions"):
-        submissions([tmp_path / "ada.py", tmp_path / "more" / "ada.py"])
+    assert list(submissions([tmp_path / "ada.py", tmp_path / "more" / "ada.py"]).files) == ["ada / 1", "ada / 2"]
 
 
 def test_nothing_handed_in_is_refused(tmp_path: Path) -> None:
