@@ -63,11 +63,8 @@ def _differs(old: Tree, new: Tree, path: Path) -> bool:
     was, now = (tree.items.get(path) for tree in (old, new))
     if was is None or now is None:
         return was is not now
-    return (was.chip.text, was.detail, was.chip.look == "dashed") != (
-        now.chip.text,
-        now.detail,
-        now.chip.look == "dashed",
-    )
+    before, after = ((item.chip.text, item.detail, item.chip.look == "dashed") for item in (was, now))
+    return before != after
 
 
 def _has_changed(old: Tree, new: Tree, path: Path) -> bool:

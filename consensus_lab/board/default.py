@@ -36,8 +36,9 @@ def default_board(view: View) -> Board:
         if (text := facts.get(node, {}).get(name, NOTHING)) != NOTHING
     }
     badges = {node: Chip() if node in rows else _badge(facts.get(node, {})) for node in roles}
-    for node, decided in _last_decisions(view).items():
+    for node, value in dict(view.decisions).items():
         if node in rows:
+            decided = message_text(value)
             columns[len(names)] = Column(Chip(tr("decided"), "grey"))
             cells[node, len(names)] = Chip(decided, tone_of(decided, "green"), "solid")
     if (service := view.cast.service) is not None:
@@ -85,10 +86,6 @@ def _badge(facts: dict[str, str]) -> Chip:
         if text != NOTHING:
             return Chip(text if name == "state" else f"{name.replace('_', ' ')} {text}", tone_of(text))
     return Chip()
-
-
-def _last_decisions(view: View) -> dict[Address, str]:
-    return {node: message_text(value) for node, value in dict(view.decisions).items()}
 
 
 def _leads(process: Process) -> bool:

@@ -18,6 +18,7 @@ from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.facts import with_articles
 from consensus_lab.kernel.picture import Board, Chip, Grid
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import Drop, Reset, Wipe
@@ -230,11 +231,7 @@ def _sent(steps: Sequence[WorldStep], after: World) -> Iterator[Arrow]:
 
 
 def _sends(steps: Sequence[WorldStep]) -> Iterator[tuple[Address, Address, Any]]:
-    for step in steps:
-        held = set(map(id, step.held))
-        for effect in (*step.asked, *step.freed):
-            if isinstance(effect, Send) and id(effect) not in held:
-                yield str(step.choice.actor), effect.to, effect.message
+    return ((str(step.choice.actor), e.to, e.message) for step in steps for e in left(step) if isinstance(e, Send))
 
 
 def _arrow(sender: Address, to: Address, message: Any, fate: Fate) -> Arrow:

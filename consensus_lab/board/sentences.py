@@ -52,7 +52,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
     facts = [*_of_faults(faults, blank), *(each for world, step in shown for each in _of_disk(world, step, style))]
     said = style.say(_event(arrivals, before, after, one.kind if one.is_phase else "")) if arrivals else None
     if said:
-        facts.append(_finished(said))
+        facts.append(Fact("{text}", ("", "", ""), (("text", said),), RESULT))
     else:
         of_steps: list[Fact] = []
         for arrival, (_, step) in zip(arrivals, arrived, strict=True):
@@ -80,10 +80,6 @@ def joined(sentences: Iterable[str]) -> str:
     for sentence in filter(None, sentences):
         text += sentence if not text or text[-1] in "。！？" else f" {sentence}"
     return text
-
-
-def _finished(sentence: str) -> Fact:
-    return Fact("{text}", ("", "", ""), (("text", sentence),), RESULT)
 
 
 def _arrival(world: World, step: WorldStep, before: World, after: World) -> Arrival:

@@ -147,6 +147,11 @@ class SteppingApp(KeysInOrder):
         self.model.session.notice = sentence
         self.show()
 
+    def action_model(self, method: str, *arguments: int) -> None:
+        """For the keys that only call a method of the view model."""
+        getattr(self.model, method)(*arguments)
+        self.show()
+
     def on_mount(self) -> None:
         self.theme_changed_signal.subscribe(self, self._theme_changed)
         self.app_resume_signal.subscribe(self, lambda _: self.refresh(layout=True))  # the shell has used the terminal
@@ -305,10 +310,6 @@ class SteppingApp(KeysInOrder):
         self.playback.play(self.model.playing)
         self.show()
 
-    def action_step_back(self) -> None:
-        self.model.back()
-        self.show()
-
     def action_travel(self, by: int) -> None:
         session = self.model.session
         self.playback.advance(partial(session.goto, session.cursor + by))
@@ -417,16 +418,8 @@ class SteppingApp(KeysInOrder):
             (self.model if self.board is None else self.rounds).take(choice)
         self.show()
 
-    def action_choose(self, by: int) -> None:
-        self.model.move(by)
-        self.show()
-
     def action_take(self) -> None:
         self.playback.advance(self.model.take)
-        self.show()
-
-    def action_node(self, by: int) -> None:
-        self.model.turn_node(by)
         self.show()
 
     def action_choose_node(self, place: int) -> None:
@@ -434,39 +427,7 @@ class SteppingApp(KeysInOrder):
             self.model.choose_node(self.model.nodes[place - 1])
         self.show()
 
-    def action_fire(self) -> None:
-        self.model.fire()
-        self.show()
-
-    def action_sync(self) -> None:
-        self.model.sync()
-        self.show()
-
-    def action_submit(self) -> None:
-        self.model.submit()
-        self.show()
-
     # -- faults --------------------------------------------------------------------------------------------------------
-
-    def action_crash(self) -> None:
-        self.model.crash()
-        self.show()
-
-    def action_pause(self) -> None:
-        self.model.pause()
-        self.show()
-
-    def action_drop(self) -> None:
-        self.model.drop()
-        self.show()
-
-    def action_duplicate(self) -> None:
-        self.model.duplicate()
-        self.show()
-
-    def action_delay(self) -> None:
-        self.model.delay()
-        self.show()
 
     def action_cut(self) -> None:
         if not self.model.cut():
@@ -476,14 +437,6 @@ class SteppingApp(KeysInOrder):
     def _cut_or_heal(self, link: tuple[Address, Address] | None) -> None:
         if link is not None:
             self.take(Heal(*link) if self.model.world.network.is_cut(link) else Cut(*link))
-
-    def action_heal(self) -> None:
-        self.model.heal()
-        self.show()
-
-    def action_heal_all(self) -> None:
-        self.model.heal_all()
-        self.show()
 
     def action_partition(self) -> None:
         self.push_screen(PartitionEditor(self.model.world, self.model.node), self.take)
@@ -598,12 +551,7 @@ class SteppingApp(KeysInOrder):
         missing = [(sentence, None) for sentence in question.answer]
         title = tr("{text}, because", text=question.text) if causes else question.text
         dialog = ChooseDialog(title, [*missing, *causes], hint=tr("⏎ goes to the step · esc closes · y ends the marks"))
-        self.push_screen(dialog, self._go_to_cause)
-        self.show()
-
-    def _go_to_cause(self, number: int | None) -> None:
-        if number is not None:
-            self.model.session.goto(number)
+        self.push_screen(dialog, self._go_to)
         self.show()
 
     # -- change the view -----------------------------------------------------------------------------------------------

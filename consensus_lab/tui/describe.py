@@ -39,20 +39,16 @@ def effects(asked: Iterable[Effect], held: Iterable[Effect]) -> list[str]:
     """Effects in order, as text. A message to several nodes is mentioned once, with all of them."""
     waiting = list(held)
     words: list[str] = []
-    last: tuple[Any, bool] | None = None
+    last: tuple[bool, type, Any] | None = None
     for effect in asked:
         is_held = any(effect is waits for waits in waiting)
-        this = (effect.message, is_held) if isinstance(effect, Send) else None
-        if this is not None and last is not None and _same(this, last) and isinstance(effect, Send):
+        this = (is_held, type(effect.message), effect.message) if isinstance(effect, Send) else None
+        if isinstance(effect, Send) and this == last:
             words[-1] += f", {effect.to}"
         else:
             words.append(describe(effect, held=is_held).replace("->", "→"))
         last = this
     return words
-
-
-def _same(one: tuple[Any, bool], other: tuple[Any, bool]) -> bool:
-    return one[1] == other[1] and type(one[0]) is type(other[0]) and bool(one[0] == other[0])
 
 
 def choice_text(choice: Choice) -> str:
@@ -125,6 +121,10 @@ def kinds(steps: Iterable[WorldStep]) -> list[str]:
     """The names of the messages delivered in these steps, in the order of their first appearance."""
     names = (type(step.choice.message).__name__ for step in steps if isinstance(step.choice, Deliver))
     return list(dict.fromkeys(names))
+
+
+def change_text(number: int, change: str) -> str:
+    return tr("≠ With the present code step {number} is different: {change}.", number=number, change=change)
 
 
 def describe_error(error: Exception) -> str:

@@ -74,7 +74,7 @@ class Diagram:
         self.start = start
         self.lanes = tuple(a for a in start.cast.addresses if a not in self.hidden.nodes)
         self.places = LanePlaces(self.lanes, width)
-        self.space = SpaceTime(start.cast.addresses)
+        self.space = SpaceTime(start.cast.addresses, start)
         self.steps: list[WorldStep] = []
         self.shown: list[int] = []  # the row of each line; hidden rows have none
         self._leaves: dict[int, int] = {}  # on which line of its row a message leaves
@@ -83,7 +83,6 @@ class Diagram:
         self._buckets: dict[int, list[Arrow]] = defaultdict(list)
         self._place = {address: place for place, address in enumerate(start.cast.addresses)}
         self._open: list[Arrow] = []  # the arrows that no bucket after the newest row's has yet
-        self.space.begin(start)
         self._enter(self.space.arrows)
         self._give_lines(0, START, self.space.arrows)
 

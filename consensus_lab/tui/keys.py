@@ -22,7 +22,7 @@ class Key(NamedTuple):
 GROUPS: dict[str, tuple[Key, ...]] = {
     "Time": (
         Key("right,pagedown", "forward", "→", "step", "take the step that comes next; pgdn does it, too"),
-        Key("left,u,pageup", "step_back", "←", "back", "one step back, also by pgup; nothing is lost"),
+        Key("left,u,pageup", "model('back')", "←", "back", "one step back, also by pgup; nothing is lost"),
         Key("space", "play", "␣", "play", "play, or stop; it waits while there is something to read"),
         Key("plus,equals_sign", "faster(1)", "+", "", "play faster"),
         Key("minus", "faster(-1)", "-", "", "play slower"),
@@ -39,23 +39,23 @@ GROUPS: dict[str, tuple[Key, ...]] = {
         Key("g", "ask_step", "g", "", "go to a step by its number"),
     ),
     "Choose what happens": (
-        Key("down", "choose(1)", "↓", "", "choose the next possible step"),
-        Key("up", "choose(-1)", "↑", "", "choose the one before"),
+        Key("down", "model('move', 1)", "↓", "", "choose the next possible step"),
+        Key("up", "model('move', -1)", "↑", "", "choose the one before"),
         Key("enter", "take", "⏎", "take", "take the chosen step now"),
-        Key("t", "fire", "t", "", "fire the chosen timer, or the chosen node's first one"),
-        Key("w", "sync", "w", "", "let the chosen node's disk write (fsync)"),
-        Key("s", "submit", "s", "", "submit the client's next request"),
+        Key("t", "model('fire')", "t", "", "fire the chosen timer, or the chosen node's first one"),
+        Key("w", "model('sync')", "w", "", "let the chosen node's disk write (fsync)"),
+        Key("s", "model('submit')", "s", "", "submit the client's next request"),
     ),
     "Faults": (
-        Key("c", "crash", "c", "crash", "crash the chosen node; restart it when it is down; torn: ^p"),
-        Key("p", "pause", "p", "", "pause the chosen node; resume it"),
-        Key("x", "drop", "x", "", "drop the chosen message"),
-        Key("d", "duplicate", "d", "", "duplicate the chosen message"),
-        Key("D", "delay", "D", "", "delay the chosen message until all others have arrived"),
+        Key("c", "model('crash')", "c", "crash", "crash the chosen node; restart it when it is down; torn: ^p"),
+        Key("p", "model('pause')", "p", "", "pause the chosen node; resume it"),
+        Key("x", "model('drop')", "x", "", "drop the chosen message"),
+        Key("d", "model('duplicate')", "d", "", "duplicate the chosen message"),
+        Key("D", "model('delay')", "D", "", "delay the chosen message until all others have arrived"),
         Key("k", "cut", "k", "", "cut the direction that the chosen message takes, or choose a link"),
-        Key("h", "heal", "h", "", "heal that direction, or else the oldest cut"),
+        Key("h", "model('heal')", "h", "", "heal that direction, or else the oldest cut"),
         Key("P", "partition", "P", "", "divide the nodes by a partition"),
-        Key("H", "heal_all", "H", "", "heal every link"),
+        Key("H", "model('heal_all')", "H", "", "heal every link"),
     ),
     "Branches": (
         Key("b", "branches", "b", "", "the tree of branches: every history is kept"),
@@ -68,8 +68,8 @@ GROUPS: dict[str, tuple[Key, ...]] = {
     ),
     "Look": (
         Key("e", "change_view", "e", "board", "the board at this moment of the run, and back"),
-        Key("n", "node(1)", "n", "", "choose the next node; 1 to 9 choose one by its place"),
-        Key("N", "node(-1)", "N", "", "choose the node before"),
+        Key("n", "model('turn_node', 1)", "n", "", "choose the next node; 1 to 9 choose one by its place"),
+        Key("N", "model('turn_node', -1)", "N", "", "choose the node before"),
         Key("y", "why", "y", "", "why is it so, or why not yet? marks the steps that caused it"),
         Key("i", "claims", "i", "", "the invariants: what each claims, and whether it holds here"),
         Key("C", "coverage", "C", "", "coverage: which rules ran, in which states, with which results"),
@@ -95,12 +95,12 @@ GROUPS: dict[str, tuple[Key, ...]] = {
 BUILT_IN = ("focus_next", "command_palette")
 """Actions of Textual. It binds them itself, but names the palette in English only."""
 
-FOOTER = ("step_back", "forward", "play", "follow(1)", "take", "crash", "change_view", "help")
+FOOTER = ("model('back')", "forward", "play", "follow(1)", "take", "model('crash')", "change_view", "help")
 
 
-def every_key() -> list[Key]:
+def every_key(groups: dict[str, tuple[Key, ...]] = GROUPS) -> list[Key]:
     """All of them, in the order of the help screen."""
-    return [key for group in GROUPS.values() for key in group]
+    return [key for group in groups.values() for key in group]
 
 
 def bindings() -> list[Binding | tuple[str, str] | tuple[str, str, str]]:

@@ -65,7 +65,7 @@ class SteppingCommands(Provider):
 
     def _actions(self) -> Iterator[Command]:
         board = self.stepping.board
-        for key in every_key() if board is None else board_keys.every_key():
+        for key in every_key() if board is None else every_key(board_keys.GROUPS):
             if key.action not in BUILT_IN:
                 run = partial(self.app.run_action, key.action, board)
                 yield tr(key.does), tr("key {shown}", shown=key.shown), run if key.action in LOOKS else self._alone(run)

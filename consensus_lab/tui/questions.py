@@ -56,15 +56,12 @@ def _not_yet(model: ViewModel) -> Iterator[Question]:
 def _violations(model: ViewModel) -> Iterator[Question]:
     session = model.session
     for violation in session.violations:
-        names = {seen.invariant.name for seen in [violation]}
-        since = session.cursor
-        while since > 1 and names <= {seen.invariant.name for seen in session.violations_at(since - 1)}:
+        name, since = violation.invariant.name, session.cursor
+        while since > 1 and name in {seen.invariant.name for seen in session.violations_at(since - 1)}:
             since -= 1
         nodes = {node for node in model.nodes if node in violation.witness}
         decided = {node: number for number, node in _decided(model) if node in nodes}
-        yield Question(
-            tr("{name} is violated", name=violation.invariant.name), tuple(sorted({since, *decided.values()}))
-        )
+        yield Question(tr("{name} is violated", name=name), tuple(sorted({since, *decided.values()})))
 
 
 def _decided(model: ViewModel) -> Iterator[tuple[int, str]]:

@@ -31,8 +31,7 @@ def save(session: Session, branch: Branch | None = None) -> Path:
     Raises OSError where nothing can be written, and BadInput for a cast that no file could name.
     """
     refuse_unrepeatable(session.start.cast)
-    while session.load(1024):
-        pass
+    session.load()
     path = free_path(session, "trace")
     branch = branch or session.branch
     path.write_text(trace_text(session, branch), encoding="utf-8")
@@ -42,8 +41,7 @@ def save(session: Session, branch: Branch | None = None) -> Path:
 
 def save_as_text(session: Session, branch: Branch | None = None) -> Path:
     """Write a branch as a scenario file. Raises like `save`."""
-    while session.load(1024):
-        pass
+    session.load()
     path, branch = free_path(session, "txt"), branch or session.branch
     telling = session.telling.up_to(0 if session.free else branch.narrated, branch.left)
     title = translated(session.title or session.name) + f": {branch.name}" * (branch.parent is not None)

@@ -167,7 +167,7 @@ class Session:
 
     # -- loading -----------------------------------------------------------------------------------------------------
 
-    def load(self, most: int) -> int:
+    def load(self, most: int = sys.maxsize) -> int:
         """Read more steps of the script into the main branch, up to this number. Returns the number of steps read."""
         if self._script is None:
             return 0
@@ -209,8 +209,7 @@ class Session:
 
     def end(self) -> None:
         """The end of this history."""
-        while self.load(1024):
-            pass
+        self.load()
         self.goto(len(self.steps))
 
     def forward(self) -> bool:

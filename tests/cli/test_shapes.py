@@ -295,9 +295,9 @@ async def test_the_screen_steps_forward_and_back_and_crashes_a_node(shape: str) 
         first = session.world
         await do(app, pilot, "forward", "forward")
         assert session.cursor == min(2, len(session.steps))
-        await do(app, pilot, "step_back", "step_back")
+        await do(app, pilot, "model('back')", "model('back')")
         assert session.world is first
-        await do(app, pilot, "crash")
+        await do(app, pilot, "model('crash')")
         assert not session.world.machines[node].up
         assert node in screen_text(app)
         assert not session.violations

@@ -93,7 +93,7 @@ async def settled(app: SteppingApp, pilot: Pilot[None]) -> None:
 async def do(app: SteppingApp, pilot: Pilot[None], *actions: str) -> None:
     """Run actions, as their keys would, and wait until all is painted, also the footer, which is made anew."""
     for action in actions:
-        await app.run_action(action)
+        assert await app.run_action(action), f"there is no action {action}"
     await settled(app, pilot)
 
 

@@ -7,8 +7,9 @@ from textual import events
 
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.tui.app import SteppingApp
-from consensus_lab.tui.board.keys import every_key
+from consensus_lab.tui.board.keys import GROUPS
 from consensus_lab.tui.board.screen import BoardScreen
+from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import open_session
 from tests.tui.screens import on_screen, running, scenario, screen_text, settled
 
@@ -27,7 +28,7 @@ def place_of(app: SteppingApp, what: object) -> tuple[int, int]:
 
 
 def test_every_key_of_the_board_has_its_action() -> None:
-    for key in every_key():
+    for key in every_key(GROUPS):
         owner, _, name = key.action.partition("(")[0].rpartition(".")
         assert hasattr(SteppingApp if owner else BoardScreen, f"action_{name}"), key
 

@@ -168,7 +168,7 @@ async def test_w_saves_the_branch_that_is_looked_at_as_a_trace(tmp_path: Path, m
     """It replays step by step, faults and all; a second one does not take the place of the first."""
     monkeypatch.chdir(tmp_path)
     async with running(scenario()) as (app, pilot):
-        await do(app, pilot, "travel(5)", "crash", "forward", "crash", "forward", "travel(-3)")
+        await do(app, pilot, "travel(5)", "model('crash')", "forward", "model('crash')", "forward", "travel(-3)")
         await pilot.press("W")
         assert "consensus-lab play commits-1.trace" in screen_text(app)
         await pilot.press("W")

@@ -48,7 +48,7 @@ async def test_the_point_of_a_lecture(story: str, step: int, golden) -> None:
 @on_screen
 async def test_a_partition_and_a_branch(size: str, golden) -> None:
     async with running(scenario("commit-lost-by-partition"), SIZES[size]) as (app, pilot):
-        await do(app, pilot, "travel(10)", "crash", "forward", "forward")
+        await do(app, pilot, "travel(10)", "model('crash')", "forward", "forward")
         golden(GOLDEN / f"branch-{size}.txt", screen_text(app))
 
 
@@ -56,7 +56,7 @@ async def test_a_partition_and_a_branch(size: str, golden) -> None:
 @on_screen
 async def test_a_protocol_that_the_screen_has_never_met(size: str, golden) -> None:
     async with running(session_of(toy(4), 60), SIZES[size]) as (app, pilot):
-        await do(app, pilot, "travel(45)", "crash", "choose(1)")
+        await do(app, pilot, "travel(45)", "model('crash')", "model('move', 1)")
         golden(GOLDEN / f"table-tennis-{size}.txt", screen_text(app))
 
 
@@ -73,7 +73,7 @@ async def test_every_pane_has_its_turn_on_a_narrow_screen(golden) -> None:
 @on_screen
 async def test_the_dialogs(golden) -> None:
     async with running(scenario("coordinator-crashes-undecided"), SIZES["narrow"]) as (app, pilot):
-        await do(app, pilot, "travel(2)", "crash", "step_back")
+        await do(app, pilot, "travel(2)", "model('crash')", "model('back')")
         for dialog in DIALOGS:
             await do(app, pilot, dialog)
             for box in app.screen.query(Input):
@@ -96,7 +96,7 @@ async def test_a_rule_is_read_whole_on_a_narrow_screen() -> None:
 @on_screen
 async def test_a_branch_that_began_with_a_long_message_is_named_as_far_as_there_is_room() -> None:
     async with running(open_session("multi-paxos/two-leaders"), SIZES["normal"]) as (app, pilot):
-        await do(app, pilot, "travel(14)", "duplicate")
+        await do(app, pilot, "travel(14)", "model('duplicate')")
         assert "branch duplicate Commit 1.s1 0 from … 2/2" in screen_text(app).splitlines()[0]
 
 

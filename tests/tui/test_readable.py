@@ -48,7 +48,7 @@ def too_faint(segment: Segment) -> float | None:
 @on_screen
 async def test_every_text_stands_out_from_its_background_in_every_theme() -> None:
     async with running(scenario("commit-lost-by-partition"), (170, 40)) as (app, pilot):
-        await do(app, pilot, "travel(10)", "crash", "step_back", "ahead")
+        await do(app, pilot, "travel(10)", "model('crash')", "model('back')", "ahead")
         faint = {}
         for theme in sorted(BUILTIN_THEMES.keys() - set(OF_TERMINAL)):
             app.theme = theme

@@ -64,7 +64,7 @@ def test_it_names_no_path_of_this_machine_and_works_where_it_is_copied(tmp_path:
 async def test_one_key_saves_it(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     async with running(scenario()) as (app, pilot):
-        await do(app, pilot, "travel(5)", "crash")
+        await do(app, pilot, "travel(5)", "model('crash')")
         await pilot.press("E")
         await pilot.pause()
         assert "consensus-lab run test_commits_1.py" in app.model.session.notice

@@ -41,7 +41,7 @@ async def test_stepping_forward_and_back_draws_the_same_screen_again() -> None:
     async with running(scenario(), SIZES["normal"]) as (app, pilot):
         await do(app, pilot, "travel(6)")
         before = screen_text(app)
-        await do(app, pilot, "forward", "step_back")
+        await do(app, pilot, "forward", "model('back')")
         after = screen_text(app)
         old, new = (re.sub("[▁-█]", " ", text).splitlines() for text in (before, after))  # without scrollbars
         different = [b for a, b in zip(old, new, strict=True) if a != b]
@@ -51,7 +51,16 @@ async def test_stepping_forward_and_back_draws_the_same_screen_again() -> None:
 @on_screen
 async def test_a_partial_repaint_shows_the_same_as_a_full_one() -> None:
     async with running(session_of(toy(4, Links.BAG), 200), SIZES["normal"]) as (app, pilot):
-        for action in ("travel(60)", "forward", "crash", "step_back", "travel(-30)", "drop", "turn(1)", "end"):
+        for action in (
+            "travel(60)",
+            "forward",
+            "model('crash')",
+            "model('back')",
+            "travel(-30)",
+            "model('drop')",
+            "turn(1)",
+            "end",
+        ):
             await do(app, pilot, action)
             partly = screen_text(app)
             for widget in app.screen.query("*"):
@@ -160,7 +169,7 @@ async def test_a_click_chooses_a_node_or_opens_a_branch() -> None:
         line = next(y for y, what in enumerate(nodes.meanings) if what == "p2")
         await pilot.click("#nodes", offset=(8, line + 1))
         assert app.model.node == "p2"
-        await do(app, pilot, "travel(2)", "crash")
+        await do(app, pilot, "travel(2)", "model('crash')")
         await pilot.click("#branches", offset=(5, 1))
         assert app.model.session.branch.name == "main"
 
@@ -247,7 +256,7 @@ def toy_claims():
 async def test_the_reason_for_an_impossible_step_is_shown() -> None:
     async with running(toy_session(4)) as (app, pilot):
         app.model.take(Crash("n2"))
-        await do(app, pilot, "node(1)", "sync")
+        await do(app, pilot, "model('turn_node', 1)", "model('sync')")
         assert "Cannot sync n2: n2 is down." in screen_text(app)
 
 
@@ -257,7 +266,7 @@ async def test_the_reason_is_shown_beside_a_maximized_pane(pane: str, shows: str
     async with running(toy_session(4)) as (app, pilot):
         app.stepping.set_focus(app.stepping.query_one(pane))
         app.model.take(Crash("n2"))
-        await do(app, pilot, "zoom", "node(1)", "sync")
+        await do(app, pilot, "zoom", "model('turn_node', 1)", "model('sync')")
         assert "Cannot sync n2: n2 is down." in screen_text(app)
         assert shows in screen_text(app).splitlines()[2], "it begins below the bar, and a lane keeps its name"
 

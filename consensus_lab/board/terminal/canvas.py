@@ -9,9 +9,8 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from consensus_lab.board.legend import FLAT
-from consensus_lab.board.slide import Arrow, Card
+from consensus_lab.board.slide import Card
 from consensus_lab.board.text import letter_width, printable, width_of
-from consensus_lab.kernel import Address
 from consensus_lab.kernel.picture import COLOUR_WORD, PENCIL, Chip
 
 BOXES = {"hollow": "╭─╮││╰─╯", "dashed": "╭╌╮╎╎╰╌╯", "gone": "╭╌╮╎╎╰╌╯", "solid": "▗▄▖▐▌▝▀▘", "plain": " " * 8}
@@ -35,13 +34,13 @@ class Span(NamedTuple):
 
 
 class Spot(NamedTuple):
-    """A rectangle, and what a click on it means: a node, a message, or the number of a round."""
+    """A rectangle, and what a click on it means: a node, a message, the number of a round, or what a screen adds."""
 
     x: int
     y: int
     width: int
     height: int
-    what: Address | Arrow | int
+    what: object
 
 
 class End(NamedTuple):

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import zip_longest
-from typing import Any
 
 from textual.app import ComposeResult
 from textual.binding import Binding
 
 from consensus_lab.board.deck import Deck, Telling
-from consensus_lab.board.terminal import draw_picture
+from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.tui.board.canvas import Canvas
-from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet, span, width_of
+from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet, width_of
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.comparison import Comparison
 from consensus_lab.tui.screens.dialog import Dialog
@@ -49,13 +48,13 @@ class TwoBoards:
         return one != other
 
     def sheet(self, width: int, height: int) -> Sheet:
-        parts = [span(tr("← → rounds"), "grey"), span(tr("esc closes"), "grey")]
+        parts = [Span(tr("← → rounds"), "grey"), Span(tr("esc closes"), "grey")]
         if self.at == self.first_difference:
-            parts.append(span(f"≠ {tr('the first difference')}", "amber", bold=True))
+            parts.append(Span(f"≠ {tr('the first difference')}", "amber", bold=True))
         elif self.first_difference is not None:
-            parts.append(span(f"] {tr('first difference')}", "grey"))
+            parts.append(Span(f"] {tr('first difference')}", "grey"))
         if self.fault:
-            parts.insert(0, span(self.fault, "amber", bold=True))
+            parts.insert(0, Span(self.fault, "amber", bold=True))
         return self.above(Sheet().flow(((part, None) for part in parts), width), width, height)
 
     def above(self, foot: Sheet, width: int, height: int) -> Sheet:
@@ -69,7 +68,7 @@ class TwoBoards:
         half = width // 2
         left, right = (self._side(place, half - 1, height).lines for place in (0, 1))
         pairs = zip_longest(left, right, fillvalue=Line())
-        return Sheet([[*one, span(" " * (half - 1 - width_of(one)) + "│", "faint"), *other] for one, other in pairs])
+        return Sheet([[*one, Span(" " * (half - 1 - width_of(one)) + "│", "faint"), *other] for one, other in pairs])
 
     def _side(self, place: int, width: int, height: int) -> Sheet:
         deck, session = self.decks[place], self.sessions[place]
@@ -79,8 +78,8 @@ class TwoBoards:
         session.goto(deck.cursor_of(at))
         costs = (counted(session.cost.messages, "message"), counted(session.cost.forced, "forced write"))
         facts = tr(", ").join([tr("round {at}/{last}", at=at, last=deck.last), *costs])
-        title = span(f" {translated(session.title)} ", bold=True, filled=True)
-        head = Sheet().flow([(title, None), (span(facts, "grey"), None)], width)
+        title = Span(f" {translated(session.title)} ", bold=True, filled=True)
+        head = Sheet().flow([(title, None), (Span(facts, "grey"), None)], width)
         has_ended = at == deck.last and self.at >= len(rounds)
         words = Sheet().say(tr("This run has ended.") if has_ended else slide.sentence, width, bold=True)
         words = words.to(max(len(words.lines), WORDS))
@@ -111,9 +110,6 @@ class CompareBoards(Dialog[None]):
 
     def compose(self) -> ComposeResult:
         yield self.canvas
-
-    def content(self) -> list[Any]:
-        return []
 
     def action_travel(self, by: int) -> None:
         self.boards.at = max(0, min(self.boards.at + by, self.boards.last))

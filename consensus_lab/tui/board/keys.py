@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from textual.binding import Binding, BindingType
 
-from consensus_lab.tui.keys import Key
+from consensus_lab.tui.keys import Key, every_key
 from consensus_lab.tui.quiz import VOTING_KEYS
 
 SLIDE_KEYS = (
@@ -96,20 +96,15 @@ LECTURE_GROUPS: dict[str, tuple[Key, ...]] = {
         Key("right,pagedown", "click(1)", "→ ␣ pgdn", "", "the next round, the answer, or the next slide"),
         Key("left,pageup", "click(-1)", "← pgup", "", "one click back"),
         *SLIDE_KEYS,
-        *(key for keys in GROUPS.values() for key in keys if key.shown in ("↓", "↑", "T", "o", "?", "^z")),
+        *(key for key in every_key(GROUPS) if key.shown in ("↓", "↑", "T", "o", "?", "^z")),
         Key("q,ctrl+c", "app.quit", "q", "", "leave"),
     ),
 }
 
 
-def every_key() -> list[Key]:
-    """All of them, in the order of the help screen."""
-    return [key for group in GROUPS.values() for key in group]
-
-
 def bindings() -> list[BindingType]:
     """A key that an open question or menu may take goes there first, with the action that it has otherwise."""
-    actions = {name: key.action for key in every_key() for name in key.keys.split(",")}
+    actions = {name: key.action for key in every_key(GROUPS) for name in key.keys.split(",")}
     actions |= {"space": "forward", "ctrl+c": "app.help_quit"}
     shared = (*VOTING_KEYS.split(","), "left", "right", "up", "down")
     actions |= {name: f"offer({name!r}, {actions.get(name, '')!r})" for name in shared}

@@ -20,6 +20,7 @@ from consensus_lab.tui.board.compare import TwoBoards
 from consensus_lab.tui.board.keys import LECTURE_GROUPS
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.comparison import Comparison
+from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import free_session, of_performance
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.screens.help import HelpDialog
@@ -152,7 +153,7 @@ class SlideScreen(ModalScreen[None], inherit_bindings=False):
     """Hides the board and its keys."""
 
     DEFAULT_CLASSES = "board"
-    BINDINGS = [Binding(key.keys, key.action) for keys in LECTURE_GROUPS.values() for key in keys if key.action]
+    BINDINGS = [Binding(key.keys, key.action) for key in every_key(LECTURE_GROUPS) if key.action]
     BINDINGS += [Binding(key, f"vote({key!r})") for key in VOTING_KEYS.split(",")]
 
     def __init__(self, talk: Talk) -> None:

@@ -267,14 +267,3 @@ def _of_link(model: BoardModel, link: tuple[Address, Address]) -> Iterator[Offer
             again = Duplicate(envelope.sender, envelope.to, envelope.message)
             lose = Offer(tr("lose {message}", message=named(envelope)), _drop(envelope, model.world))
             yield from possible(model.world, [lose, Offer(tr("duplicate it"), again)])
-
-
-MENUS = {
-    "crashes": crashes,
-    "pauses": pauses,
-    "splits": splits,
-    "losses": losses,
-    "requests": requests,
-    "timers": timers,
-}
-"""The menus whose entries are single steps."""

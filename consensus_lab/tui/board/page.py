@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from consensus_lab.board.terminal import draw
+from consensus_lab.board.terminal import Span, draw
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.board.menus import Menu, Pressed
 from consensus_lab.tui.board.model import BoardModel
-from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet, span
+from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
 from consensus_lab.tui.board.what_if import Line
+from consensus_lab.tui.describe import change_text
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes
 
@@ -59,14 +60,14 @@ def _question(votes: Votes, width: int) -> Iterator[Sheet]:
     """With a line for each answer, and with the answers side by side."""
     for answers, gap in ((votes.answers(width - 2 * MARGIN), width), (votes.answers(), GAP + 1)):
         sheet = Sheet().say(translated(votes.poll.question), width, "amber", bold=True)
-        sheet.flow(((span(text), Pressed(f"offer('{n}', '')")) for n, text in enumerate(answers, 1)), width, gap)
+        sheet.flow(((Span(text), Pressed(f"offer('{n}', '')")) for n, text in enumerate(answers, 1)), width, gap)
         yield sheet.say(votes.hint, width, "grey")
 
 
 def _menu(menu: Menu, width: int) -> Sheet:
     entries = [
         (
-            span(f" {digit} {menu.text(place)}".rstrip() + " ", filled=place == menu.pointed),
+            Span(f" {digit} {menu.text(place)}".rstrip() + " ", filled=place == menu.pointed),
             Pressed(f"offer('{digit}', '')"),
         )
         for digit, place in enumerate(menu.page, 1)
@@ -76,11 +77,11 @@ def _menu(menu: Menu, width: int) -> Sheet:
 
 def _line(line: Line, width: int) -> Sheet:
     nodes = [
-        (span(f" {line.text(place)} ", filled=place == line.pointed), Pressed(f"offer('{digit}', '')"))
+        (Span(f" {line.text(place)} ", filled=place == line.pointed), Pressed(f"offer('{digit}', '')"))
         for digit, place in enumerate(line.page, 1)
     ]
-    sheet = Sheet().flow([(span(line.title, "amber", bold=True), None), *nodes], width, 1)
-    sheet.flow([(span(f"› {line.typed}█", bold=True), None)], width)
+    sheet = Sheet().flow([(Span(line.title, "amber", bold=True), None), *nodes], width, 1)
+    sheet.flow([(Span(f"› {line.typed}█", bold=True), None)], width)
     if line.mistake:
         sheet.say(line.mistake, width, "red")
     elif line.examples:
@@ -111,15 +112,13 @@ def _notices(model: BoardModel, width: int) -> Sheet:
     """What needs saying in this round, in the place of the keys."""
     session, sheet = model.session, Sheet()
     for votes in model.verdicts:
-        sheet.flow([(span(f" {votes.verdict} ", "green", bold=True, filled=True), None)], width)
+        sheet.flow([(Span(f" {votes.verdict} ", "green", bold=True, filled=True), None)], width)
     if session.cursor < (end := model.deck.cursor_of(model.at)):
         step = session.cursor
         note = tr("You were at step {step}. The board shows its whole round, up to step {end}.", step=step, end=end)
         sheet.say(note, width, "amber")
     if session.change is not None and model.in_the_story and model.at in (0, model.deck.round_of(session.change[0])):
-        number, change = session.change
-        note = tr("≠ With the present code step {number} is different: {change}.", number=number, change=change)
-        sheet.say(note, width, "red")
+        sheet.say(change_text(*session.change), width, "red")
     if session.failed_here and model.at == model.deck.last:
         sheet.say(f"✗ {session.failure}", width, "red", bold=True)
     return sheet.say(_of_live(model) or session.notice, width, "amber")
@@ -160,7 +159,7 @@ def _keys(model: BoardModel, width: int, rows: int) -> Sheet:
         (4, tr("q leave"), "app.quit"),
     ]
     while True:
-        sheet = Sheet().flow(((span(text, "grey"), Pressed(action)) for _, text, action in keys), width, 2)
+        sheet = Sheet().flow(((Span(text, "grey"), Pressed(action)) for _, text, action in keys), width, 2)
         if len(keys) == 1 or len(sheet.lines) <= rows:
             return sheet
         keys.remove(max(reversed(keys), key=lambda key: key[0]))

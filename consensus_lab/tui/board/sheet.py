@@ -4,29 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
-from consensus_lab.board.terminal import Drawing, Span
+from consensus_lab.board.terminal import Drawing, Span, Spot
 from consensus_lab.language.line_breaks import columns, lines
 from consensus_lab.language.sentences import tr
 
 MARGIN = 1
 GAP = 3
 Line = list[Span]
-
-
-class Place(NamedTuple):
-    """A rectangle, and what a click into it means."""
-
-    x: int
-    y: int
-    width: int
-    height: int
-    what: object
-
-
-def span(text: str, tone: str = "ink", *, bold: bool = False, filled: bool = False) -> Span:
-    return Span(text, tone, bold, filled)
 
 
 def width_of(line: Line) -> int:
@@ -38,12 +23,12 @@ class Sheet:
     """`pinned` is the number of last lines that stay in sight if the window is too low for all."""
 
     lines: list[Line] = field(default_factory=list)
-    places: list[Place] = field(default_factory=list)
+    places: list[Spot] = field(default_factory=list)
     pinned: int = 0
 
     @classmethod
     def of(cls, drawing: Drawing) -> Sheet:
-        return cls(list(drawing.lines), [Place(*spot) for spot in drawing.spots])
+        return cls(list(drawing.lines), list(drawing.spots))
 
     def plain(self) -> str:
         """The characters alone."""
@@ -57,7 +42,7 @@ class Sheet:
     def say(self, text: str, width: int, tone: str = "ink", *, bold: bool = False) -> Sheet:
         """Add a paragraph, broken between words."""
         for line in lines(" ".join(text.splitlines()), max(width - 2 * MARGIN, 10)) if text else ():
-            self.lines.append([span(" " * MARGIN), span(line, tone, bold=bold)])
+            self.lines.append([Span(" " * MARGIN), Span(line, tone, bold=bold)])
         return self
 
     def flow(self, parts: Iterable[tuple[Span, object]], width: int, gap: int = GAP) -> Sheet:
@@ -68,8 +53,8 @@ class Sheet:
                 if used + gap + columns(text) > width - MARGIN:
                     self.lines.append([])
                     used = MARGIN - gap
-                self.lines[-1] += [span(" " * (gap if self.lines[-1] else MARGIN)), part._replace(text=text)]
-                self.places.append(Place(used + gap, len(self.lines) - 1, columns(text), 1, what))
+                self.lines[-1] += [Span(" " * (gap if self.lines[-1] else MARGIN)), part._replace(text=text)]
+                self.places.append(Spot(used + gap, len(self.lines) - 1, columns(text), 1, what))
                 used += gap + columns(text)
         return self
 
@@ -81,7 +66,7 @@ class Sheet:
 
     def indented(self, by: int) -> Sheet:
         """The same, further to the right."""
-        lines = [[span(" " * by), *line] for line in self.lines]
+        lines = [[Span(" " * by), *line] for line in self.lines]
         return Sheet(lines, [place._replace(x=place.x + by) for place in self.places], self.pinned)
 
     def written(self, below: int | None = None) -> int:
@@ -103,7 +88,7 @@ class Sheet:
         room, foot = height - pinned - 1, len(self.lines) - pinned
         first = scrolled + (scrolled == hidden)
         ways = (tr("↑ ↓ scroll: the window is too small for all of it"), tr("↑ ↓ scroll"))
-        sign = [span(" " * MARGIN), span(next((way for way in ways if MARGIN + columns(way) <= width), "↑ ↓"), "amber")]
+        sign = [Span(" " * MARGIN), Span(next((way for way in ways if MARGIN + columns(way) <= width), "↑ ↓"), "amber")]
         above = [at._replace(y=at.y - first) for at in self.places if first <= at.y < first + room]
         below = [at._replace(y=at.y - hidden) for at in self.places if at.y >= foot]
         return Sheet([*self.lines[first : first + room], sign, *self.lines[foot:]], [*above, *below])

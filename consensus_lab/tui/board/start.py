@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from textual.app import ComposeResult
 from textual.binding import Binding
 
 from consensus_lab.board.lectures import is_lecture, lecture_files
+from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import KEY_STORIES, chapters
 from consensus_lab.scenarios.free.boards import FREE_BOARDS
 from consensus_lab.tui.board.canvas import Canvas
 from consensus_lab.tui.board.keys import START_GROUPS
-from consensus_lab.tui.board.sheet import MARGIN, Place, Sheet, span
+from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.colours import Colours
+from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.screens.catalogue import about, catalogue
 from consensus_lab.tui.screens.dialog import Dialog
 from consensus_lab.tui.screens.help import HelpDialog
@@ -69,11 +71,11 @@ class Contents:
         names = list(self.chapters.values())[self.chapter]
         rule = Sheet().say("─" * (width - 2 * MARGIN), width, "faint")
         name = [
-            (span("consensus lab", bold=True), None),
-            (span(tr("Choose a story. ★ marks the few that a lecture needs."), "grey"), None),
+            (Span("consensus lab", bold=True), None),
+            (Span(tr("Choose a story. ★ marks the few that a lecture needs."), "grey"), None),
         ]
         tabs = [
-            (span(f" {translated(title)} ", bold=place == self.chapter, filled=place == self.chapter), Chapter(place))
+            (Span(f" {translated(title)} ", bold=place == self.chapter, filled=place == self.chapter), Chapter(place))
             for place, title in enumerate(self.chapters)
         ]
         head = Sheet().flow(name, width).to(2).flow(tabs, width, 1).add(rule)
@@ -87,7 +89,7 @@ class Contents:
         foot.say(f"consensus-lab play {self.chosen}", width, "grey")
         keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search"), tr("f free board")]
         keys += [tr("? help"), tr("esc back") if self.returns else tr("q leave")]
-        foot = foot.to(len(foot.lines) + 1).flow(((span(key, "grey"), None) for key in keys), width, 2)
+        foot = foot.to(len(foot.lines) + 1).flow(((Span(key, "grey"), None) for key in keys), width, 2)
         room = max(height - len(head.lines) - len(foot.lines), 3)
         return head.add(self._listed(names, width, room).to(room)).add(foot)
 
@@ -112,8 +114,8 @@ class Contents:
         sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in KEY_STORIES else ' '} "
         row = Sheet().say(translated(about(name)[0]), width - len(sign), "blue" if chosen else "ink", bold=chosen)
         for y, line in enumerate(row.lines):
-            line[0] = span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")
-        row.places.append(Place(0, 0, width, len(row.lines), name))
+            line[0] = Span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")
+        row.places.append(Spot(0, 0, width, len(row.lines), name))
         return row
 
 
@@ -121,7 +123,7 @@ class StartPage(Dialog[str]):
     """Fills the window. Answers with the name of a story, or with None to return to the run below it."""
 
     DEFAULT_CLASSES = "board"
-    BINDINGS = [Binding(key.keys, key.action) for keys in START_GROUPS.values() for key in keys if key.action]
+    BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
 
     def __init__(self, contents: Contents, colours: Colours) -> None:
@@ -131,9 +133,6 @@ class StartPage(Dialog[str]):
 
     def compose(self) -> ComposeResult:
         yield self.canvas
-
-    def content(self) -> list[Any]:
-        return []
 
     def action_open(self) -> None:
         self.dismiss(self.contents.chosen)

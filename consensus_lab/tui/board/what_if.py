@@ -181,8 +181,12 @@ def _anew_with(cast: Cast, text: str) -> object:
 
 
 MENUS: dict[str, Callable[[BoardModel], Menu]] = {
-    **menus.MENUS,
+    "crashes": menus.crashes,
+    "pauses": menus.pauses,
+    "splits": menus.splits,
+    "losses": menus.losses,
     "requests": requests,
+    "timers": menus.timers,
     "line": line,
     "what_if": what_if,
     "sizes": sizes,

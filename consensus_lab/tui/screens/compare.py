@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from rich.text import Text
 from textual.app import ComposeResult
 from textual.binding import Binding
@@ -57,9 +55,6 @@ class CompareScreen(Dialog[None]):
                     yield SpaceTimeView()
                     yield Static(classes="last-step")
         yield Footer()
-
-    def content(self) -> list[Any]:
-        return []
 
     def on_mount(self) -> None:
         self.call_after_refresh(self.draw)

@@ -83,8 +83,8 @@ class Dialog(AnsweredOnce, ModalScreen[Any], Generic[Answer]):
         yield box
 
     def content(self) -> list[Any]:
-        """The widgets inside the box. Each dialog defines this."""
-        raise NotImplementedError
+        """The widgets inside the box. A dialog that fills the window has no box, and its own `compose`."""
+        return []
 
 
 class ChooseDialog(Dialog[Answer]):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import permutations
 from typing import Any
 
 from rich.text import Text
@@ -107,8 +108,7 @@ class PartitionEditor(Dialog[Partition]):
 
 def links(world: World) -> Sequence[tuple[str, tuple[Address, Address]]]:
     """Every direction, as an entry of a list: healed when it is cut, cut when it is not."""
-    nodes = world.cast.addresses
-    pairs = ((a, b) for a in nodes for b in nodes if a != b)
+    pairs = permutations(world.cast.addresses, 2)
     return [
         (f"{tr('heal') if world.network.is_cut(pair) else tr('cut')} {pair[0]} → {pair[1]}", pair) for pair in pairs
     ]

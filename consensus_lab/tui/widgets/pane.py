@@ -37,7 +37,6 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
 
         def __init__(self, pane: Pane, what: object) -> None:
             super().__init__()
-            self.pane = pane
             self.what = what
             self.model = pane.drawn
 

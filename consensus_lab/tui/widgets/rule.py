@@ -35,13 +35,13 @@ class Rule(Pane):
         super().__init__(id, tr("rule"))
 
     def compose_lines(self, model: ViewModel, colours: Colours, width: int) -> list[Line]:
-        step = model.session.step
-        found = rule_source(step, model.session.start) if step else None
-        if found is None:
+        step, processes = model.session.step, model.session.start.cast.processes
+        if step is None or not step.rule or step.rule == "no rule" or step.choice.actor not in processes:
             return [(Text(f" {tr('No rule ran in this step.')}", colours["dim"]), None)]
-        kind, name = found
+        kind: type = type(processes[str(step.choice.actor)])
+        name = step.rule
         lines = highlighted(kind, name, colours)
-        ran = lines_run(model.before, step, getattr(kind, name)) if step else frozenset()
+        ran = lines_run(model.before, step, getattr(kind, name))
         marked = (Text("▸" if n in ran else " ", colours["key"]).append_text(line) for n, line in enumerate(lines))
         fitted = (part for line in marked for part in _fitted(line, width))
         where = f"{getattr(kind, name).__qualname__}{'' if lines else ': ' + tr('its source is not here')}"
@@ -77,14 +77,6 @@ def lines_run(before: World, step: WorldStep, method: Any) -> frozenset[int]:
     finally:
         sys.settrace(other)
     return frozenset(ran)
-
-
-def rule_source(step: WorldStep, start: World) -> tuple[type, str] | None:
-    """The class and the method that ran, if any did."""
-    actor = step.choice.actor
-    if not step.rule or step.rule == "no rule" or actor is None or actor not in start.cast.processes:
-        return None
-    return type(start.cast.processes[actor]), step.rule
 
 
 @lru_cache(maxsize=256)

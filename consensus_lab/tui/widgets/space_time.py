@@ -46,18 +46,11 @@ class SpaceTimeView(Pane):
 
     def _renew(self, model: ViewModel, colours: Colours, width: int) -> bool:
         """Start a new drawing when the branch, the width, the theme or a choice of the viewer has changed."""
-        same = (
-            (model.session, id(model.session.start)),
-            model.session.branch,
-            width,
-            colours,
-            model.hidden,
-            model.marked,
-        )
+        layout = (model.session, id(model.session.start), model.session.branch, width, model.hidden)
+        same = (layout, colours, model.marked)
         if self._of == same:
             return False
-        kept = self._of[:3] == same[:3] and self._of[4:5] == same[4:5]
-        if self.diagram is None or not kept:
+        if self.diagram is None or self._of[0] != layout:
             self.diagram = Diagram(model.session.start, model.hidden, width - GUTTER)
         self._of = same
         self.renderer = DiagramRenderer(self.diagram.lanes, width - GUTTER, model.labels)

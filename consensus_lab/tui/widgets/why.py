@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from rich.text import Text
 
 from consensus_lab.kernel.display import message_text
@@ -10,6 +12,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim.printing import printed_in
 from consensus_lab.sim.step_sentences import sentence
 from consensus_lab.tui.colours import Colours
+from consensus_lab.tui.describe import change_text
 from consensus_lab.tui.layout import SHORT
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.view_model import ViewModel
@@ -23,7 +26,7 @@ class Why(Pane):
         super().__init__(id, tr("why"))
 
     def compose_lines(self, model: ViewModel, colours: Colours, width: int) -> list[Line]:
-        first = _notices(model, colours)
+        first = list(_notices(model, colours))
         last = [*_narration(model.session, colours), *_last_step(model.session, colours), *_hidden(model, colours)]
         lines = _lines([*first, *_violations(model.session, colours), *last], width)
         if len(model.session.violations) > 1 and len(lines) > self._most:
@@ -45,29 +48,17 @@ def _lines(texts: list[Text], width: int) -> list[Line]:
     return [(Text(" ").append_text(line), None) for text in texts for line in wrapped(text, width - 2, 2)]
 
 
-def _notices(model: ViewModel, colours: Colours) -> list[Text]:
+def _notices(model: ViewModel, colours: Colours) -> Iterator[Text]:
     session, chosen = model.session, model.chosen
-    lines = []
-    if chosen is not None and chosen.refusal and not session.notice:
-        lines.append(
-            Text(
-                tr("Not now: {text}, because {refusal}.", text=chosen.text, refusal=translated(chosen.refusal)),
-                colours["strong"],
-            )
-        )
     if session.notice:
-        lines.append(Text(f"{session.notice}", colours["strong"]))
+        yield Text(session.notice, colours["strong"])
+    elif chosen is not None and chosen.refusal:
+        note = tr("Not now: {text}, because {refusal}.", text=chosen.text, refusal=translated(chosen.refusal))
+        yield Text(note, colours["strong"])
     if session.change is not None and session.cursor in (0, session.change[0]):
-        number, change = session.change
-        lines.append(
-            Text(
-                tr("≠ With the present code step {number} is different: {change}.", number=number, change=change),
-                colours["violated"],
-            )
-        )
+        yield Text(change_text(*session.change), colours["violated"])
     if session.failed_here and not (session.notice and session.notice in f"{session.failure}"):
-        lines.append(Text(f"✗ {session.failure}", colours["violated"]))
-    return lines
+        yield Text(f"✗ {session.failure}", colours["violated"])
 
 
 def _hidden(model: ViewModel, colours: Colours) -> list[Text]:
@@ -84,12 +75,8 @@ def _violations_in_short(session: Session, colours: Colours) -> list[Text]:
     """The first in full, the others by name."""
     first, *others = _violations(session, colours)
     names = " ".join(violation.invariant.name for violation in session.violations[1:])
-    more = (
-        [Text(tr("✗ and {others} more: {names}  (i says why)", others=len(others), names=names), colours["violated"])]
-        if others
-        else []
-    )
-    return [first, *more]
+    more = tr("✗ and {others} more: {names}  (i says why)", others=len(others), names=names)
+    return [first, Text(more, colours["violated"])]
 
 
 def _narration(session: Session, colours: Colours) -> list[Text]:
