@@ -97,6 +97,12 @@ SEED = click.IntRange(0, 10**MOST_DIGITS - 1)
 cast_option = click.option(
     "--cast", "parameters", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
 )
+hidden_tests_option = click.option(
+    "--tests",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    metavar="FILE",
+    help="Hidden tests, which count, too.",
+)
 coverage_option = click.option(
     "--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did."
 )

@@ -14,7 +14,7 @@ import click
 from consensus_lab.analysis.linting import lint_file
 from consensus_lab.check.lint import Finding
 from consensus_lab.check.lint.rules import CLOCK, DICE, SHARED
-from consensus_lab.cli.stage_report import stage_advice
+from consensus_lab.cli.stage_report import TRY_AGAIN, stage_advice
 from consensus_lab.cli.terminal_lines import fitted, terminal_width
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import LOOK, command_in, without_the_run
@@ -62,7 +62,8 @@ def report_lines(book: Workbook, report: Report, every: bool) -> Iterator[str]:
     yield "\n  " + report.points
     yield from (f"  {line}" for line in (*lending(report), *report.notes))
     yield from (f"  lint: {finding}".replace("\n", "\n  ") for finding in lint_quietly(book))
-    yield from stage_advice(book, report) if book.lesson.is_project else advice(book, report, numbers)
+    advised = stage_advice(book, report) if book.lesson.is_project else advice(book, report, numbers)
+    yield from (f"  {line}" for line in advised)
     yield from (f"  {line}" for line in offer(book)) if report.absent else ()
     yield from ("", *report.coverage) if report.coverage else ()
 
@@ -140,10 +141,8 @@ def printed_lines(results: tuple[Result, ...]) -> Iterator[str]:
         lines = printed.printed.splitlines()
         yield "      " + tr("{number} printed:", number=printed.number)
         yield from (f"        {line}" for line in lines[:MOST_PRINTED])
-        yield from (
-            "        " + tr("... {count} more lines", count=len(lines) - MOST_PRINTED)
-            for _ in range(len(lines) > MOST_PRINTED)
-        )
+        if len(lines) > MOST_PRINTED:
+            yield "        " + tr("... {count} more lines", count=len(lines) - MOST_PRINTED)
 
 
 def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
@@ -178,15 +177,11 @@ def advice(book: Workbook, report: Report, numbers: dict[str, int]) -> Iterator[
     """What to do next."""
     unjudged = {result.exercise for result in report.results if result.status == "unjudged"}
     if unjudged:
-        yield "  " + tr(
-            "Some tests could not be judged. What has passed before still counts. "
-            "Try again: consensus-lab grade {typed}",
-            typed=book.typed,
-        )
+        yield tr(TRY_AGAIN, typed=book.typed)
     pending = [name for name in report.exercises if name not in {*report.passed, *report.absent, *unjudged}]
     if pending and not report.errors:
         number = numbers.get(pending[0], 1)
-        yield "  " + tr(
+        yield tr(
             "Next is exercise {number}. A hint: consensus-lab learn hint {typed} {number}",
             number=number,
             typed=book.typed,
@@ -196,15 +191,15 @@ def advice(book: Workbook, report: Report, numbers: dict[str, int]) -> Iterator[
         left = [exercise for exercise in book.lesson.exercises if exercise.name not in done]
         following = book.lesson.following
         if not left and (survived := book.survived(report)):
-            yield "  " + click.style(survived, fg="green")
+            yield click.style(survived, fg="green")
         if left:
-            yield "  " + tr("Next is exercise {number}: {question}", number=left[0].number, question=left[0].question)
+            yield tr("Next is exercise {number}: {question}", number=left[0].number, question=left[0].question)
         elif following and report.absent:
-            yield "  " + tr("The next lesson: consensus-lab learn start {name}", name=following.name)
+            yield tr("The next lesson: consensus-lab learn start {name}", name=following.name)
         elif following:
-            yield "  " + tr("The lesson is done. The next one: consensus-lab learn start {name}", name=following.name)
+            yield tr("The lesson is done. The next one: consensus-lab learn start {name}", name=following.name)
         elif not report.absent:
-            yield "  " + tr("The lesson is done.")
+            yield tr("The lesson is done.")
 
 
 def offer(book: Workbook) -> Iterator[str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import example, fail
-from consensus_lab.cli.arguments import OutputFile
+from consensus_lab.cli.arguments import OutputFile, hidden_tests_option
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.kits import WHEEL, github_repository, gradescope_zip, wheel
 from consensus_lab.grading.grade import GraderFailed, try_tests
@@ -34,12 +34,7 @@ def command() -> None:
 )
 @click.argument("lesson")
 @click.argument("file", type=OutputFile())
-@click.option(
-    "--tests",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    metavar="FILE",
-    help="Hidden tests, which count, too.",
-)
+@hidden_tests_option
 def gradescope(lesson: str, file: Path, tests: Path | None) -> None:
     """Write an autograder for LESSON to FILE, a zip to upload to Gradescope.
 

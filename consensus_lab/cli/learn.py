@@ -10,7 +10,7 @@ import click
 
 from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.grade_report import added_lines, offer, say
-from consensus_lab.cli.learn_session import LearnSession, converse, report_once
+from consensus_lab.cli.learn_session import LearnSession, converse, how_to_begin, report_once
 from consensus_lab.cli.terminal_lines import paragraphs
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.lessons import course, find_lesson, names_of
@@ -93,13 +93,7 @@ def work_on(book: Workbook) -> None:
             abort=True,
         )
         book = start(book.lesson, folder)
-        click.echo(
-            tr(
-                "Read {folder}, and write your answers in {exercise}.",
-                folder=folder / book.lesson.in_my_language("README.md"),
-                exercise=book.exercise,
-            )
-        )
+        click.echo(how_to_begin(book))
         click.pause()
     session = LearnSession.of(book)
     if terminal:
@@ -247,7 +241,7 @@ def reset(lesson: str, named: str, yes: bool) -> None:
     what = tr("{name} in {exercise}", name=only.name, exercise=book.exercise) if only else f"{book.exercise}"
     require_started(book)
     if not (yes or agreed(tr("Put {what} back as it was shipped?", what=what))):
-        fail(tr("{exercise} is left as it is", exercise=book.exercise), ExitCode.FAILED)
+        fail(tr("{exercise} is left as it is", exercise=book.exercise))
     click.echo(tr("{what} is as it was shipped; yours is kept as {reset}", what=what, reset=book.reset(only)))
 
 
@@ -288,8 +282,7 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
                 "exercise {number} has not passed yet: '{grading}' first, or --anyway",
                 number=exercise.number,
                 grading=grading,
-            ),
-            ExitCode.FAILED,
+            )
         )
     found = book.lesson.solution(exercise)
     click.secho(f"{exercise.asked}: {exercise.question}\n", bold=True)
@@ -301,7 +294,7 @@ def show_whole_solution(book: Workbook, anyway: bool) -> None:
     """The solution of a project. Its lines are not broken, so that they can be saved and run."""
     if not book.is_finished and not anyway:
         grading = f"consensus-lab grade {book.typed}"
-        fail(tr("not all stages have passed yet: '{grading}' first, or --anyway", grading=grading), ExitCode.FAILED)
+        fail(tr("not all stages have passed yet: '{grading}' first, or --anyway", grading=grading))
     found = book.lesson.solution(book.next)
     for line in paragraphs(found.reasons):
         say(line)

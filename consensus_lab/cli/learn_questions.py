@@ -13,6 +13,7 @@ import click
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import Span, draw_picture
+from consensus_lab.cli.learn_failure import rows_of
 from consensus_lab.cli.terminal_lines import broken, in_rows
 from consensus_lab.grading.choices import choices_in, stories_of, with_choices
 from consensus_lab.grading.lessons import Exercise
@@ -122,10 +123,7 @@ class Questions:
 
     def lines(self, width: int, height: int) -> list[str]:
         """The story, its picture, the choices and the verdict, in so many lines if the picture can be small enough."""
-        above, below = (
-            [part for line in lines for part in broken(line, width).split("\n")]
-            for lines in (self._story(), self._asking(width))
-        )
+        above, below = rows_of([*self._story()], width), rows_of([*self._asking(width)], width)
         slide = self.deck.slide(self.at)
         caption = broken(f"{self.at}/{slide.last}  {slide.sentence}", width).split("\n")
         room = min(max(height - len(above) - len(below) - max(len(caption), 2), LOWEST), HIGHEST)

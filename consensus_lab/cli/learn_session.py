@@ -209,12 +209,7 @@ class LearnSession:
         lesson = self.book.lesson
         yield ""
         if not self.book.passed:
-            yield tr(
-                "Read {folder}, and write your answers in {exercise}.",
-                folder=self.book.exercise.with_name(lesson.in_my_language("README.md")),
-                exercise=self.book.exercise,
-            )
-            yield ""
+            yield from (how_to_begin(self.book), "")
         if lesson.is_project:
             yield from (progress_bar(self.book, self.exercise), "")
         if not lesson.is_project or self.report is None:  # the verdict repeats it, and a run needs the room
@@ -326,6 +321,11 @@ class LearnSession:
             yield tr("This failure has no run to open. The message above names the case that was tried.")
         else:
             yield tr("There is no failure to show.")
+
+
+def how_to_begin(book: Workbook) -> str:
+    readme = book.exercise.with_name(book.lesson.in_my_language("README.md"))
+    return tr("Read {folder}, and write your answers in {exercise}.", folder=readme, exercise=book.exercise)
 
 
 def open_screen(command: str) -> list[str]:

@@ -12,6 +12,10 @@ from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 
+TRY_AGAIN = (
+    "Some tests could not be judged. What has passed before still counts. Try again: consensus-lab grade {typed}"
+)
+
 
 def progress_bar(book: Workbook, present: Exercise) -> str:
     """``✓1 ✓2 [3 Crashes] ·4 +5``: passed, present, still to do, and extra."""
@@ -44,19 +48,11 @@ def after_a_stage(book: Workbook, report: Report | None, pending: Exercise | Non
 
 def stage_advice(book: Workbook, report: Report) -> Iterator[str]:
     """Below the report of ``grade``."""
-    yield from (f"  {line}" for line in _stage_advice(book, report))
-
-
-def _stage_advice(book: Workbook, report: Report) -> Iterator[str]:
     typed, required, following = book.typed, book.lesson.required, book.lesson.following
     failed = [stage for stage in required if stage.name in report.exercises and stage.name not in report.passed]
     left = failed or [stage for stage in required if stage.name not in {*book.passed, *report.passed}]
     if report.status == "unjudged":
-        yield tr(
-            "Some tests could not be judged. What has passed before still counts. "
-            "Try again: consensus-lab grade {typed}",
-            typed=typed,
-        )
+        yield tr(TRY_AGAIN, typed=typed)
     elif left and not report.errors:
         number = left[0].number
         if list(report.exercises) != [left[0].name]:

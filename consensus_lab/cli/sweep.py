@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 import click
 
 from consensus_lab.cli import example, fail
-from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, write
+from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, cast_option, hidden_tests_option, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.class_list import read_class_list
@@ -38,6 +38,8 @@ from consensus_lab.sweep.submissions import submissions as handed_in
 from consensus_lab.sweep.tally import Tally
 
 MOST_SEEDS = 10_000_000
+PEM_FILE = click.Path(exists=True, dir_okay=False)
+"""A certificate or a key."""
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -73,9 +75,9 @@ def shared(command: Command) -> Command:
                 metavar="ADDRESS",
                 help="Use the Dask scheduler at this address, tcp:// or tls://.",
             ),
-            click.option("--tls-ca", type=PemFile(), help="For tls://: the certificate authority."),
-            click.option("--tls-cert", type=PemFile(), help="For tls://: our certificate."),
-            click.option("--tls-key", type=PemFile(), help="For tls://: the key of our certificate."),
+            click.option("--tls-ca", type=PEM_FILE, help="For tls://: the certificate authority."),
+            click.option("--tls-cert", type=PEM_FILE, help="For tls://: our certificate."),
+            click.option("--tls-key", type=PEM_FILE, help="For tls://: the key of our certificate."),
             click.option(
                 "--batch", type=click.IntRange(min=1), help="Checks in a batch (chosen by how long they take)."
             ),
@@ -91,17 +93,7 @@ def shared(command: Command) -> Command:
     return command
 
 
-class PemFile(click.Path):
-    """A certificate or a key."""
-
-    def __init__(self) -> None:
-        super().__init__(exists=True, dir_okay=False)
-
-
 target = click.argument("target", type=Target())
-cast = click.option(
-    "--cast", "words", default="", metavar="WORDS", help="Parameters of the cast, such as participants=3."
-)
 states = click.option(
     "--states", type=click.IntRange(min=1), default=200_000, help="Most states in one search (200,000)."
 )
@@ -114,15 +106,15 @@ seconds = click.option(
     short_help="Run many random seeds, as `fuzz` does.", epilog=example("consensus-lab sweep seeds paxos --seeds 10000")
 )
 @target
-@cast
+@cast_option
 @click.option("--seeds", type=click.IntRange(1, MOST_SEEDS), default=1_000, help="Number of seeds, from 1 on (1,000).")
 @shared
-def seeds(target: str, words: str, seeds: int, **options: Any) -> None:
+def seeds(target: str, parameters: str, seeds: int, **options: Any) -> None:
     """Run many random seeds, as "consensus-lab fuzz" does, and list those that violate an invariant."""
-    common = common_row(target, words)
+    common = common_row(target, parameters)
     try:
         with rule_limit():
-            switched_on(cast_of(target, read_parameters(words)))
+            switched_on(cast_of(target, read_parameters(parameters)))
     except CannotStart as error:  # every seed would fail in the same way
         fail(str(error))
     carry_out(Work("seeds", common), range(1, seeds + 1), options)
@@ -133,7 +125,7 @@ def seeds(target: str, words: str, seeds: int, **options: Any) -> None:
     epilog=example("consensus-lab sweep bounds two-phase-commit --crashes 0-2 --losses 0-1"),
 )
 @target
-@cast
+@cast_option
 @click.option("--crashes", default="0", metavar="FROM-TO", help="Most crashes in a run (0).")
 @click.option("--losses", default="0", metavar="FROM-TO", help="Most lost messages (0).")
 @click.option("--duplicates", default="0", metavar="FROM-TO", help="Most messages that arrive twice (0).")
@@ -141,13 +133,13 @@ def seeds(target: str, words: str, seeds: int, **options: Any) -> None:
 @states
 @seconds
 @shared
-def bounds(target: str, words: str, states: int, seconds: float, **options: Any) -> None:
+def bounds(target: str, parameters: str, states: int, seconds: float, **options: Any) -> None:
     """Search every schedule, once for each combination of these limits."""
     ranges = {name: numbers(name, options.pop(name)) for name in BOUNDS}
     grid = {name: chosen for name, chosen in ranges.items() if chosen}
     items = [dict(zip(grid, each, strict=True)) for each in product(*grid.values())]
-    common = common_row(target, words)
-    if not cast_of(target, read_parameters(words), search=True).invariants:
+    common = common_row(target, parameters)
+    if not cast_of(target, read_parameters(parameters), search=True).invariants:
         raise BadInput("there is nothing to check: the cast claims no invariants")
     carry_out(Work("bounds", common | {"states": states, "seconds": seconds}), items, options)
 
@@ -197,12 +189,7 @@ def mutants(
     metavar="FILE",
     help="Write each result to this file at once. Submissions that are already in it are not graded again.",
 )
-@click.option(
-    "--tests",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    metavar="FILE",
-    help="Hidden tests, which count, too.",
-)
+@hidden_tests_option
 @click.option("--class", "class_list", type=click.Path(path_type=Path), metavar="FILE", help="The class list, as CSV.")
 @click.option("--html", type=OutputFile(), metavar="FILE", help="Write a page on what the class got wrong.")
 @shared

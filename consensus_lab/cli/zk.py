@@ -14,6 +14,7 @@ import click
 from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import OutputFile, write
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 
 MOST_CLIENTS = 1000
@@ -60,7 +61,6 @@ def serve(config: Path | None, peers: tuple[str, ...], trace: Path | None, contr
     With several server.N lines it is a member of an ensemble. Exit code 0: it was stopped normally. 1: it could not
     start, or stopped after an error. 2: the configuration is invalid.
     """
-    from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.scenarios.time_limit import rule_limit
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.zookeeper.serve.configuration.config import embedded_config, read_config
@@ -193,7 +193,7 @@ def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bo
         show(filter(is_wrong_on_servers, read_only(recipe)), err=True)
     with _server(server) as servers:
         try:
-            done = asyncio.run(run_recipe(chosen, servers, clients, seconds, _silent if quiet else click.echo))
+            done = asyncio.run(run_recipe(chosen, servers, clients, seconds, (lambda _: None) if quiet else click.echo))
         except NoServer as error:
             fail(str(error))
     for line in done.summary():
@@ -229,10 +229,6 @@ def explain(files: tuple[Path, ...], with_bytes: bool) -> None:
             click.echo(f"{piece.at:>8}  {piece.sentence}")
             for start in range(0, len(piece.data) if with_bytes else 0, BYTES_A_LINE):
                 click.secho(f"          {piece.data[start : start + BYTES_A_LINE].hex(' ', -4)}", dim=True)
-
-
-def _silent(line: str) -> None:
-    """Print nothing."""
 
 
 @contextmanager
@@ -328,7 +324,6 @@ def ensemble(
     clients   sessions, expire SESSION, drop, lose set /counter
     time      advance 60
     """
-    from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.net.platforms.event_loop import plain_loop, run_on
     from consensus_lab.scenarios.user_modules import load_class
     from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
@@ -381,7 +376,6 @@ def _prompt_of(started: Any) -> Any:
 
 def _on_log(log: str, unfit: list[str]) -> Any:
     """The kind of ensemble for --log. Raises BadInput for a class that is no log, and if there are `unfit` options."""
-    from consensus_lab.kernel.bad_input import BadInput
     from consensus_lab.scenarios.on_tcp.log_server_main import load_log
     from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 

@@ -120,7 +120,8 @@ class ChildProcesses:
             return
         self.events.end([test], ending)
         if ending.status == "fail":
-            self.events.end(self.events.left_of_exercise(test), Ending("fail", tr(NOT_RUN), is_skipped=True))
+            left = [other for other in self.events.of_exercise(test) if other not in self.events.ended]
+            self.events.end(left, Ending("fail", tr(NOT_RUN), is_skipped=True))
 
     def _stuck(self, stack: str) -> str:
         """Where the process was, in a call that does not return."""

@@ -92,10 +92,10 @@ def for_the_handout(stories: Sequence[Story]) -> str:
         own = "; ".join(f"{story.in_words(claim)} (`{claim}`)" for claim in story.claims)
         rows.append([f"`{story.name}`", translated(story.told), *([] if is_alike else [own])])
     choices = [[tr("choice"), "`story.claims`"], *([stories[0].in_words(c), f"`{c}`"] for c in stories[0].claims)]
-    return "\n\n".join([how, _table(rows), *([_table(choices)] if is_alike else [])])
+    return "\n\n".join([how, markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
 
 
-def _table(rows: list[list[str]]) -> str:
+def markdown_table(rows: Sequence[Sequence[str]]) -> str:
     head, *body = (f"| {' | '.join(row)} |" for row in rows)
     return "\n".join([head, "|---" * len(rows[0]) + "|", *body])
 

@@ -86,9 +86,6 @@ class Events:
         exercises = {entry["id"]: entry["exercise"] for entry in self.collected}
         return [other for other in exercises if exercises[other] == exercises[test]]
 
-    def left_of_exercise(self, test: str) -> list[str]:
-        return [other for other in self.of_exercise(test) if other not in self.ended]
-
     def not_run_after(self, test: str) -> list[str]:
         """The tests of its exercise that were left out because one had failed."""
         ended = {other: self.ended[other] for other in self.of_exercise(test)}

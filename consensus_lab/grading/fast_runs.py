@@ -12,7 +12,8 @@ them:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 from consensus_lab.check.engine.local_states import RuleRaised
@@ -56,21 +57,17 @@ def failing_seed(
     steps: int,
 ) -> FailedRun | None:
     """The seed with the shortest run that fails, without the choices that it does not need. None if all are good."""
-
-    def search() -> FailedRun | None:
+    with _searching(cast):
         storms = Storms(cast, conditions, eventually, patience)
         found = storms.shortest_failure(((seed, None) for seed in seeds), steps)
         return found and shortened(cast, found, conditions)
-
-    return _judged(cast, search)
 
 
 def failing_crash(
     cast: Cast, conditions: Conditions, eventually: tuple[Invariant, ...], seed: int, patience: int, steps: int
 ) -> FailedRun | None:
     """The run of this seed if it fails, else the shortest run that fails after a crash at one of its steps."""
-
-    def search() -> FailedRun | None:
+    with _searching(cast):
         storms = Storms(cast, conditions, eventually, patience)
         found = storms.shortest_failure([(seed, None)], steps)
         points = storms.crash_points(seed, steps)
@@ -78,17 +75,16 @@ def failing_crash(
         tally["crash points"] += 0 if found else len(points)  # after a failure the simulator may play them again
         return found
 
-    return _judged(cast, search)
 
-
-def _judged(cast: Cast, search: Callable[[], FailedRun | None]) -> FailedRun | None:
-    """The result of a search. What the rules print is kept from the screen: the report has the output of one run."""
+@contextmanager
+def _searching(cast: Cast) -> Iterator[None]:
+    """Around a search. What the rules print is kept from the screen: the report has the output of one run."""
     kinds = set(map(type, cast.processes.values()))
     if watcher.get() is not None or any("now" in names_used_by(kind) for kind in kinds):
         raise NeedsSimulator
     try:
         with Printed(lambda: 0):
-            return search()
+            yield
     except TimeLimit:
         raise
     except Exception as error:  # a student's class can hold anything

@@ -6,6 +6,7 @@ screen at that difference.
 from __future__ import annotations
 
 import re
+import traceback
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -184,10 +185,8 @@ def overridden_by(kind: type) -> str:
 
 def rule_that_raised(error: BaseException) -> str:
     """``Class.method`` of the code that raised."""
-    place = error.__traceback__
-    while place is not None and place.tb_next is not None:
-        place = place.tb_next
-    return place.tb_frame.f_code.co_qualname if place is not None else tr("a rule")
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    return frames[-1].f_code.co_qualname if frames else tr("a rule")
 
 
 def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:

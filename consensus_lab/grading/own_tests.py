@@ -51,15 +51,16 @@ def grade_own_tests(
     results: list[Result] = []
     known = equivalent(lesson)
     answers = [each for each in wrong_answers(lesson) if (each.exercise, each.what) not in known]
-    by_exercise = [[each for each in answers if each.exercise == exercise.name] for exercise in exercises]
+    by_exercise = {one.name: [each for each in answers if each.exercise == one.name] for one in exercises}
     refuses = {result.exercise: result for result in reversed(right.results) if result.status != "pass"}
-    for row in zip_longest(*([] if name_of(group) in refuses else group for group in by_exercise)):
+    for row in zip_longest(*(group for name, group in by_exercise.items() if name not in refuses)):
         given = [answer for answer in row if answer]
         report = run(with_answers(lesson, given))
         results += [_judged(lesson, answer, report) for answer in given]
-    for group in by_exercise:
-        if name_of(group) in refuses:
-            results += [_refused(lesson, answer, refuses[answer.exercise]) for answer in group]
+    for name, result in refuses.items():
+        reason = result.message.partition("\n")[0]
+        message = tr("your test '{name}' fails with a right answer: {reason}", name=result.name, reason=reason)
+        results += [_result(lesson, answer, "fail", message) for answer in by_exercise.get(name, ())]
     return Report(lesson.name, str(tests), tuple(_numbered(lesson, results)), right.errors, time.monotonic() - began)
 
 
@@ -74,27 +75,12 @@ def tested(lesson: Lesson, tests: Path) -> Iterator[Exercise]:
     return (exercise for exercise in lesson.exercises if f"Test{exercise.name}" in classes)
 
 
-def name_of(answers: list[WrongAnswer]) -> str:
-    """The exercise of a group of answers."""
-    return answers[0].exercise if answers else ""
-
-
 def _judged(lesson: Lesson, answer: WrongAnswer, report: Report) -> Result:
     """Whether any test has refuted this answer."""
     statuses = {result.status for result in report.exercises.get(answer.exercise, ())}
     if statuses & {"fail", "error"}:
         return _result(lesson, answer, "pass", "")
     return _result(lesson, answer, "unjudged" if "unjudged" in statuses else "fail", tr(NOT_REFUTED))
-
-
-def _refused(lesson: Lesson, answer: WrongAnswer, result: Result) -> Result:
-    reason = result.message.partition("\n")[0]
-    return _result(
-        lesson,
-        answer,
-        "fail",
-        tr("your test '{name}' fails with a right answer: {reason}", name=result.name, reason=reason),
-    )
 
 
 def _result(lesson: Lesson, answer: WrongAnswer, status: str, message: str) -> Result:

@@ -15,6 +15,7 @@ import networkx as nx
 from consensus_lab.kernel import CLIENT, Address, Process, SetTimer
 from consensus_lab.kernel.notation import alike
 from consensus_lab.sim import Crash, Deliver, Fire, Recover, Submit, Sync, World, WorldStep
+from consensus_lab.sim.coverage import received_by
 from consensus_lab.sim.moves import OfEnvelope
 
 
@@ -98,13 +99,12 @@ def fields_read(step: WorldStep, before: World) -> list[str]:
     machine = before.machines.get(choice.actor or "")
     if machine is None or machine.node is None or not isinstance(choice, Deliver | Fire | Submit):
         return []
-    message = choice.message if isinstance(choice, Deliver) else getattr(choice, "timer", getattr(choice, "request", 0))
     sender = choice.sender if isinstance(choice, Deliver) else CLIENT if isinstance(choice, Submit) else choice.node
     node = machine.node.copy()
     state = frozenset(node.process.facts())
     read: dict[str, None] = {}
     node.process.__class__ = _noting(type(node.process), state, read)
-    node.handle(sender, message)
+    node.handle(sender, received_by(choice))
     return list(read)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import json
-from collections.abc import Mapping
 from typing import Any
 
 from consensus_lab.kernel.display import key_values
@@ -33,7 +32,8 @@ def export(performance: Performance) -> dict[str, Any]:
     frames, before = [], performance.start
     for index, step in enumerate(performance.trace):
         diagram.add(step)
-        frames.append(frame_of(step, before, diagram) | _notes(index, performance.captions, refuted))
+        notes = {"captions": list(performance.captions.get(index, [])), "violations": refuted.get(index, [])}
+        frames.append(frame_of(step, before, diagram) | notes)
         before = step.world
     return {
         "format": JSON_FORMAT,
@@ -73,10 +73,6 @@ def read_export(text: str) -> Record:
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):
         raise BadText("it is not the JSON of a trace, as 'consensus-lab run --json' writes it") from None
     return Record(header, tuple(lines), captions)
-
-
-def _notes(index: int, captions: Mapping[int, list[str]], refuted: Mapping[int, list[str]]) -> dict[str, Any]:
-    return {"captions": list(captions.get(index, [])), "violations": refuted.get(index, [])}
 
 
 def frame_of(step: WorldStep, before: World, diagram: SpaceTime) -> dict[str, Any]:

@@ -108,11 +108,8 @@ def replay(record: Record, cast: Cast) -> Replayed:
             diverged = str(error)
         except RuleFailed as error:
             diverged, raised = f"line {record.lines[len(steps)].number}: {error}", error
-    return Replayed(record, start, WorldTrace(steps), diverged, _first_changed(record, steps), raised, printed.text)
-
-
-def _first_changed(record: Record, steps: list[WorldStep]) -> StepLine | None:
-    return next((line for line, step in zip(record.lines, steps, strict=False) if change_in(line, step)), None)
+    changed = next((line for line, step in zip(record.lines, steps, strict=False) if change_in(line, step)), None)
+    return Replayed(record, start, WorldTrace(steps), diverged, changed, raised, printed.text)
 
 
 def recorded_scenario(path: Path) -> Scenario:

@@ -224,17 +224,11 @@ def _interpret(words: dict[str, tuple[int, str]], where: str) -> TextScript:
         known = "cast" if isinstance(error, BadCast | BadText) else "protocol"
         raise ScriptError(where, words.get(known, words["protocol"])[0], str(error)) from None
     try:
-        seed = whole_number("seed", value("seed", "1"))
-    except BadInput as error:
-        raise ScriptError(where, words["seed"][0], str(error)) from None
-    try:
-        conditions = of_nodes(cast, read_conditions(value("conditions")))
-    except BadConditions as error:
-        raise ScriptError(where, words["conditions"][0], str(error)) from None
-    try:
-        cast = claiming(cast, value("invariants", "all"))
-    except BadInput as error:
-        raise ScriptError(where, words["invariants"][0], str(error)) from None
+        seed = whole_number("seed", value(key := "seed", "1"))
+        conditions = of_nodes(cast, read_conditions(value(key := "conditions")))
+        cast = claiming(cast, value(key := "invariants", "all"))
+    except (BadInput, BadConditions) as error:
+        raise ScriptError(where, words[key][0], str(error)) from None
     return TextScript(where, value("title"), cast, value("summary"), seed, conditions, board=value("board").lower())
 
 

@@ -156,8 +156,7 @@ class Stage:
             raise Unmet(f"expected {claim.text}, but {found}", claim.text, found)
 
     def _took(self, step: WorldStep) -> None:
-        for taken in watched(self.world, [step]):
-            self.steps.append(taken)
+        self.steps.extend(watched(self.world, [step]))
         self.world = step.world
         self._judge()
 

@@ -50,12 +50,8 @@ class SpaceTime:
         self.arrows: list[Arrow] = []
         self._flying: dict[int, Arrow] = {}
         self._serial = 0  # the newest envelope that has an arrow
-        if start is not None:
-            self.begin(start)
-
-    def begin(self, world: World) -> None:
-        """Messages that were sent at the start, before the first step, leave in row -1."""
-        for envelope in world.network.flight:
+        # Messages that were sent at the start, before the first step, leave in row -1.
+        for envelope in start.network.flight if start else ():
             self._depart(envelope, -1)
             self._serial = max(self._serial, envelope.serial)
 

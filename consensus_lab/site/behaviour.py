@@ -15,6 +15,7 @@ from consensus_lab.kernel import Address, Cast, Process, Recovered, Start
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.sim import Recover, World, WorldStep
 from consensus_lab.sim.conditions import STORMY
+from consensus_lab.sim.coverage import received_by
 from consensus_lab.sim.machine import booted
 from consensus_lab.sim.pickers import Seeded, play
 from consensus_lab.site.errors import BuildFailed
@@ -82,7 +83,7 @@ def _acted(before: World, step: WorldStep) -> Iterator[tuple[type[Process], Tran
     if isinstance(choice, Recover):
         earlier, heard = restored(before, actor), Recovered()
     elif choice.verb in ("deliver", "fire", "submit"):
-        earlier, heard = before.processes[actor], _heard(choice)
+        earlier, heard = before.processes[actor], received_by(choice)
     else:
         return
     yield type(earlier), _transition(earlier, heard, step.world.processes[actor])
@@ -91,10 +92,6 @@ def _acted(before: World, step: WorldStep) -> Iterator[tuple[type[Process], Tran
 def restored(world: World, address: Address) -> Process:
     """What the journal alone makes of a process, before it hears that it has recovered."""
     return booted(address, world.cast.fresh(address), world.machines[address].disk.records).process
-
-
-def _heard(choice: Any) -> Any:
-    return next(getattr(choice, name) for name in ("message", "timer", "request") if hasattr(choice, name))
 
 
 def _transition(before: Process, heard: Any, after: Process) -> Transition:

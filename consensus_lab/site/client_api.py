@@ -6,6 +6,7 @@ import inspect
 import re
 from collections.abc import Iterator, Mapping
 from importlib import import_module
+from operator import attrgetter
 from typing import Any
 
 from consensus_lab.language.sentences import tr
@@ -82,9 +83,7 @@ def entries(group: str) -> Iterator[tuple[str, Any]]:
         module = import_module(f"consensus_lab.zookeeper.{place.partition('.')[0] if place in PREFIXES else place}")
         owner = getattr(module, place.rpartition(".")[2]) if place in PREFIXES else module
         for name in names.split():
-            value = owner
-            for part in name.split("."):
-                value = getattr(value, part)
+            value = attrgetter(name)(owner)
             yield f"{'await ' if _is_awaited(value) else ''}{PREFIXES.get(place, '')}{name}", value
 
 

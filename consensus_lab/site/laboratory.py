@@ -58,15 +58,17 @@ CATALOGUES = ("excerpts", "board", "checker", "reasons", "recipes", "rules", "ru
 
 def add_laboratory(site: Path, lessons: Iterable[Lesson] | None = None) -> str | None:
     """Fill the folder that the pages load Python from. Returns what it lacks, as a sentence, or None."""
-    pyodide = cached(_cache() / f"pyodide-{VERSION}-served", _pyodide)
+    pyodide = cached(cache_folder() / f"pyodide-{VERSION}-served", _pyodide)
     if isinstance(pyodide, str):
         return f"figures replay, but cannot be taken over, and lessons are not graded: {pyodide}"
-    libraries = cached(_cache() / f"libraries-{_checksum([repr((LIBRARIES, PLATFORM, UNUSED)).encode()])}", _libraries)
+    libraries = cached(
+        cache_folder() / f"libraries-{checksum([repr((LIBRARIES, PLATFORM, UNUSED)).encode()])}", _libraries
+    )
     files = {f"{name}.tgz": archive(held) for name, held in _own_parts(course() if lessons is None else lessons)}
     for fetched in (pyodide, libraries):
         if isinstance(fetched, Path):
             files |= {file.name: file.read_bytes() for file in sorted(fetched.glob("[!.]*"))}
-    build = _checksum([*files.values(), *map(Path.read_bytes, site.glob("player/worker.js"))])
+    build = checksum([*files.values(), *map(Path.read_bytes, site.glob("player/worker.js"))])
     sizes = {name: len(data) for name, data in files.items()}
     files["manifest.json"] = json.dumps({"build": build, "sizes": sizes}).encode()
     (site / FOLDER).mkdir(exist_ok=True)
@@ -107,15 +109,15 @@ def archive(files: Mapping[str, bytes]) -> bytes:
     return gzip.compress(whole.getvalue(), 6, mtime=0)
 
 
-def _checksum(parts: Iterable[bytes]) -> str:
+def checksum(parts: Iterable[bytes]) -> str:
     return hashlib.sha256(b"\0".join(parts)).hexdigest()[:16]
 
 
-def _cache() -> Path:
+def cache_folder() -> Path:
     return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
 
 
-def _run(command: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
+def run_in(command: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
     )
@@ -139,7 +141,7 @@ def _pyodide(aside: Path) -> Path | str:
 def _libraries(aside: Path) -> Path | str:
     if not (pip := _pip()):
         return "pip is not installed; 'python -m ensurepip' installs it, and on Debian 'apt install python3-pip'"
-    done = _run([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], aside)
+    done = run_in([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], aside)
     if done.returncode:
         return f"pip could not fetch pytest and hypothesis; build once with a network: {done.stderr.strip()[-300:]}"
     files: dict[str, bytes] = {}
@@ -171,7 +173,7 @@ def sentences_in(code: str) -> dict[str, str]:
 
 def npm_package(name: str, version: str) -> Path | str:
     """The folder of a package, fetched by npm the first time; or a sentence on why there is none."""
-    return cached(_cache() / f"{name}-{version}", partial(_fetch, name, version))
+    return cached(cache_folder() / f"{name}-{version}", partial(_fetch, name, version))
 
 
 def _fetch(name: str, version: str, aside: Path) -> Path | str:
@@ -179,7 +181,7 @@ def _fetch(name: str, version: str, aside: Path) -> Path | str:
     if npm is None:
         return "npm is not installed; it comes with Node.js, from nodejs.org"
     command = [npm, "pack", "--silent", f"{name}@{version}", "--pack-destination", str(aside)]
-    done = _run(command, aside)
+    done = run_in(command, aside)
     archives = list(aside.glob("*.tgz"))
     if done.returncode or not archives:
         return f"npm could not fetch {name}: {done.stderr.strip()[-300:]}"

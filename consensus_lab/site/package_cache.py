@@ -28,7 +28,7 @@ def cached(folder: Path, fetch: Callable[[Path], Path | str]) -> Path | str:
             fetched = fetch(Path(aside))
             if isinstance(fetched, str):
                 return fetched
-            (fetched / CHECKSUM).write_bytes(_checksum(fetched))
+            (fetched / CHECKSUM).write_bytes(folder_checksum(fetched))
             if not _is_whole(folder):  # else another build has fetched it meanwhile, and may be reading it
                 if os.path.lexists(folder):
                     folder.rename(Path(aside, "damaged"))
@@ -40,15 +40,15 @@ def cached(folder: Path, fetch: Callable[[Path], Path | str]) -> Path | str:
 
 def _is_whole(folder: Path) -> bool:
     try:
-        return (folder / CHECKSUM).read_bytes() == _checksum(folder)
+        return (folder / CHECKSUM).read_bytes() == folder_checksum(folder)
     except OSError:
         return False
 
 
-def _checksum(folder: Path) -> bytes:
-    """Of the names and the contents of all files."""
+def folder_checksum(folder: Path, ignored: tuple[str, ...] = (CHECKSUM,)) -> bytes:
+    """Of the names and the contents of all files, except where a part of the path begins with one of `ignored`."""
     digest = hashlib.sha256()
     for file in sorted(folder.rglob("*")):
-        if file.is_file() and file.name != CHECKSUM:
+        if file.is_file() and not any(part.startswith(ignored) for part in file.relative_to(folder).parts):
             digest.update(os.fsencode(file.relative_to(folder)) + hashlib.sha256(file.read_bytes()).digest())
     return digest.hexdigest().encode()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from consensus_lab.scenarios.user_files import BadInput
@@ -67,8 +67,10 @@ def expand(text: str, page: str) -> str:
         if make is None:
             raise BuildFailed(f"{where}: a marker is one of {', '.join(KINDS)}; not {found['kind']!r}")
         arguments = found["arguments"].split()
-        if not takes(make, arguments):
-            raise BuildFailed(f"{where}: the marker '{found['kind']}' cannot take {found['arguments']!r}")
+        try:
+            inspect.signature(make).bind(*arguments)
+        except TypeError:
+            raise BuildFailed(f"{where}: the marker '{found['kind']}' cannot take {found['arguments']!r}") from None
         try:
             return make(*arguments)
         except BadInput as error:
@@ -114,15 +116,6 @@ def files_for(text: str) -> dict[str, str]:
         elif found["kind"] == "cluster":
             files |= cluster_files()
     return files
-
-
-def takes(make: Callable[..., str], arguments: Sequence[str]) -> bool:
-    """Whether these are as many arguments as it has parameters."""
-    try:
-        inspect.signature(make).bind(*arguments)
-    except TypeError:
-        return False
-    return True
 
 
 def stories_in(folder: Path) -> list[str]:

@@ -12,7 +12,7 @@ import importlib.util
 import inspect
 import logging
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cache
 from html import escape
@@ -63,14 +63,10 @@ class Relay:
 
 
 async def _pass_on(source: asyncio.StreamReader, target: asyncio.StreamWriter, kept: bytearray) -> None:
-    try:
+    with closing(target), suppress(ConnectionError):
         while data := await source.read(65536):
             kept += data
             target.write(data)
-    except ConnectionError:
-        pass
-    finally:
-        target.close()
 
 
 def recording(name: str) -> dict[str, str]:

@@ -142,11 +142,7 @@ def statements(rule: Function) -> Iterator[tuple[Block, int]]:
 
 
 def _block(index: int, field: str) -> Block:
-    def find(rule: Function) -> list[ast.stmt]:
-        found: list[ast.stmt] = getattr(list(ast.walk(rule))[index], field)
-        return found
-
-    return find
+    return lambda rule: getattr(list(ast.walk(rule))[index], field)
 
 
 def replaced(rule: Function, index: int, other: ast.AST) -> Function:

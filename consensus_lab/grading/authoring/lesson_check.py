@@ -8,7 +8,6 @@ wrong answer (see `wrong_answers`), unless equivalent.md says why it makes no di
 from __future__ import annotations
 
 import ast
-import shutil
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -132,13 +131,10 @@ def with_solution(lesson: Lesson, start: Start = started) -> Iterator[Problem]:
 
 def _graded(lesson: Lesson, text: str, start: Start, *, briefly: bool = False) -> Report:
     """Grade this text as an exercise.py."""
-    folder = Path(tempfile.mkdtemp(prefix="consensus-lab-lesson-"))
-    try:
-        file = folder / "exercise.py"
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-lesson-", ignore_cleanup_errors=True) as folder:
+        file = Path(folder, "exercise.py")
         file.write_text(text, encoding="utf-8")
         return grade(Workbook(lesson, file), briefly=briefly, start=start, explain=False)
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
 
 
 # -- wrong answers ---------------------------------------------------------------------------------------------------

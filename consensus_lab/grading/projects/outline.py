@@ -6,6 +6,7 @@ import ast
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from consensus_lab.grading.exercise_text import Function
 from consensus_lab.scenarios.user_files import BadInput
 
 
@@ -25,9 +26,7 @@ def stages_in(tests: ast.Module) -> Iterator[Stage]:
             yield Stage(node.name.removeprefix("Test"), title, bool(marked[1].get("extra")))
 
 
-def mark_of(
-    node: ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef, decorator: str
-) -> tuple[list[Any], dict[str, Any]] | None:
+def mark_of(node: ast.ClassDef | Function, decorator: str) -> tuple[list[Any], dict[str, Any]] | None:
     """The arguments of this decorator; None if the definition does not have it. Raises BadInput."""
     for mark in node.decorator_list:
         call = mark if isinstance(mark, ast.Call) else ast.Call(mark, [], [])

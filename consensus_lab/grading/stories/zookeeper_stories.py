@@ -125,10 +125,10 @@ def _held(name: str, beginning: str, ending: str) -> Story:
     return Story(name, cast(2, recipe=locks.exclusive), f"run until c1.leads = True\n{beginning}", ending, claims)
 
 
-def _led(name: str, beginning: str, ending: str) -> Story:
+def _led(name: str, beginning: str, ending: str, clients: int = 2) -> Story:
     """c1 is the master, c2 waits, and something happens to c1."""
     claims = ("c2.leads = True", "c2.leads = False")
-    return Story(name, cast(2, recipe=Master), f"run until c1.leads = True\n{beginning}", ending, claims)
+    return Story(name, cast(clients, recipe=Master), f"run until c1.leads = True\n{beginning}", ending, claims)
 
 
 MASTERS = wording.MASTERS.of(
@@ -136,12 +136,11 @@ MASTERS = wording.MASTERS.of(
     _led("c1 was cut off five seconds ago", CUT_OFF, "run for 5 s"),
     _led("c1 was cut off twenty seconds ago", CUT_OFF, "run for 20 s"),
     _led("c1 was switched off and on again, five seconds ago", "crash c1\nrecover c1", "run for 5 s"),
-    Story(
+    _led(
         "c3 waits between c1 and c2, and the power of c3 failed a minute ago",
-        cast(3, recipe=Master),
-        "run until c1.leads = True\nrun for 1 s\ncrash c3",
+        "run for 1 s\ncrash c3",
         "run for 60 s",
-        ("c2.leads = True", "c2.leads = False"),
+        3,
     ),
 )
 

@@ -44,10 +44,8 @@ class Result:
     def row(self) -> tuple[str, ...]:
         """The cells of the table, in the order of HEADINGS."""
         figures = map(str, (self.cost.messages, self.cost.delays, self.cost.forced))
-        return (self.player.name, self._decided(), listed(self.blocked), listed(self.down), self._broken(), *figures)
-
-    def _broken(self) -> str:
-        return listed(violation.invariant.name for violation in self.violations)
+        broken = listed(violation.invariant.name for violation in self.violations)
+        return (self.player.name, self._decided(), listed(self.blocked), listed(self.down), broken, *figures)
 
     def _decided(self) -> str:
         outcomes: dict[str, list[Address]] = {}

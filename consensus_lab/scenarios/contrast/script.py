@@ -23,6 +23,7 @@ from consensus_lab.kernel import Address, Decision, Links
 from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.kernel.typed_text import key_of, plain, prose
+from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.script import ScriptError, header_of
@@ -53,12 +54,11 @@ class ContrastScript:
 class Performance:
     """A run of a script on one protocol, from the moment when it has a leader."""
 
-    def __init__(self, player: Player, seed: int = 1) -> None:
+    def __init__(self, player: Player) -> None:
         self.player = player
         self.start = self.world = player.start()
         self.leader = player.leader_in(self.world)
         self.steps: list[WorldStep] = []
-        self._seed = seed
 
     @property
     def decisions(self) -> list[Decision]:
@@ -98,7 +98,7 @@ class Performance:
         if self.player.request is not None:
             self.take(Submit(self.player.client or self.leader, self.player.request))
             return
-        self._run(Seeded(self._seed), lambda world: self._elected() is not None)
+        self._run(Seeded(1), lambda world: self._elected() is not None)
         self.leader = self._elected() or ""
         if not self.leader:
             raise Unmet(f"with {self.player.name} no node ever decides")
@@ -141,15 +141,9 @@ class Performance:
             raise Unmet(f"with {self.player.name} there is no other node")
         self.take(Partition((frozenset({self.leader}), frozenset(self.world.machines) - {self.leader})))
 
-    def heal(self) -> None:
-        self.take(HealAll())
-
-    def recover(self) -> None:
-        self.take(Recover(self.leader))
-
     def wait(self, seconds: float) -> None:
         end = self.world.now + round(seconds * MICROSECOND)
-        picker = Seeded(self._seed)
+        picker = Seeded(1)
 
         def is_late(world: World) -> bool:
             pick = picker.pick(world)
@@ -161,7 +155,7 @@ class Performance:
         """Run until this is true. The leader gets its messages first, and the others one after another."""
         others = [me for me in self.world.machines if me != self.leader]
         slow = {me: SLOWER ** (place + 1) for place, me in enumerate(others)}
-        self._run(Seeded(self._seed, replace(CALM, slow=slow)), lambda world: holds(self))
+        self._run(Seeded(1, replace(CALM, slow=slow)), lambda world: holds(self))
         if not holds(self):
             raise Unmet(f"with {self.player.name} this never happened: {sentence}")
 
@@ -204,8 +198,8 @@ BEATS: dict[str, Beat] = {
     "wait until nothing is owed": Performance.finish,
     "crash the leader": Performance.crash,
     "cut off the leader": Performance.cut_off,
-    "recover the leader": Performance.recover,
-    "heal": Performance.heal,
+    "recover the leader": lambda run: run.take(Recover(run.leader)),
+    "heal": lambda run: run.take(HealAll()),
 }
 
 
@@ -214,7 +208,7 @@ BEATS: dict[str, Beat] = {
 
 def shipped() -> dict[str, Path]:
     """The scripts of the course, by name."""
-    return {re.sub(r"^\d+_", "", path.stem).replace("_", "-"): path for path in sorted(SCRIPTS.glob("*.txt"))}
+    return {scenario_name(path): path for path in sorted(SCRIPTS.glob("*.txt"))}
 
 
 def load_contrast(name: str) -> ContrastScript:

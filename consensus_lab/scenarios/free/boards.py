@@ -110,12 +110,9 @@ def has_parts_for_two(cast: Cast) -> bool:
 def is_free(target: str) -> bool:
     """Whether this names a free board, and not a story or a trace. Raises BadInput for an unknown recipe."""
     if target.startswith("zookeeper:") and target not in FREE_BOARDS:
-        raise BadInput(f"there is no free board {target!r}; the recipes are {', '.join(recipe_boards())}")
+        recipes = ", ".join(name for name in FREE_BOARDS if ":" in name)
+        raise BadInput(f"there is no free board {target!r}; the recipes are {recipes}")
     return target in FREE_BOARDS or protocol_and_role(target) is not None
-
-
-def recipe_boards() -> list[str]:
-    return [name for name in FREE_BOARDS if ":" in name]
 
 
 def free_board(target: str, nodes: int | None = None, parameters: Parameters = ()) -> Scenario:

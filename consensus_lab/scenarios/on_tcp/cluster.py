@@ -17,7 +17,6 @@ from dataclasses import replace
 from functools import reduce
 from operator import and_
 from pathlib import Path
-from types import TracebackType
 from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Decision
@@ -88,9 +87,7 @@ class Cluster:
             raise
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *exception: object) -> None:
         self.stop()
 
     def start(self) -> None:

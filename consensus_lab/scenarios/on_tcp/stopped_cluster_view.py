@@ -30,30 +30,30 @@ class Aftermath:
 
     @property
     def processes(self) -> Mapping[Address, Process]:
-        _refuse("the state of its processes")
+        raise Unseen("the state of its processes")
 
     @property
     def chronicle(self) -> Sequence[Decision]:
-        _refuse("the order of decisions on different nodes")
+        raise Unseen("the order of decisions on different nodes")
 
     def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
         return self.chronicle
 
     @property
     def at_rest(self) -> bool:
-        _refuse("the messages in flight")
+        raise Unseen("the messages in flight")
 
     @property
     def faults(self) -> int:
-        _refuse("the faults of the run")
+        raise Unseen("the faults of the run")
 
     @property
     def undisturbed(self) -> bool:
-        _refuse("the faults of the run")
+        raise Unseen("the faults of the run")
 
     @property
     def timeouts(self) -> int:
-        _refuse("the timers that fired")
+        raise Unseen("the timers that fired")
 
     def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
         return summary(self, *about)
@@ -73,7 +73,3 @@ class Aftermath:
         """Every invariant that is violated, with its witness."""
         judged = (claim for claim in self.cast.invariants if self.unseen(claim) is None)
         return tuple(filter(None, (claim.refute(self) for claim in judged)))
-
-
-def _refuse(what: str) -> NoReturn:
-    raise Unseen(what)

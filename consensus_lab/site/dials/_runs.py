@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.picture import Board
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.sim import World
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.errors import BuildFailed
-from consensus_lab.zookeeper.simulation.board.tree import tree_board
 
 
 def played(protocol: str, parameters: str, lines: Iterable[str], board: str = "") -> Performance:
@@ -36,9 +32,3 @@ def stage_of(cast: Cast) -> Stage:
 def unjudged(cast: Cast) -> Stage:
     """A run that takes lines of a scenario and checks no invariant, so that a wrong rule plays to its end."""
     return Stage(cast.claiming(), Seeded(1), words_of(cast))
-
-
-def tree_of(world: World) -> Board:
-    """The picture of the tree and the clients."""
-    view: Any = world
-    return tree_board(view)

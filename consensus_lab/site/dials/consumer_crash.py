@@ -9,11 +9,12 @@ from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Crash, World
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._runs import stage_of, tree_of
+from consensus_lab.site.dials._runs import stage_of
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.recipes.queues import NODES, LockingQueue, Queue
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.board.reading import server_of
+from consensus_lab.zookeeper.simulation.board.tree import tree_board
 
 CRASHES = {"before": 0.7, "after": 1.7, "never": None}
 """When c1 crashes, in seconds. Its work takes two seconds, and has its effect after the first."""
@@ -51,7 +52,7 @@ def sent_in(world: Any) -> int:
 
 def show(marks: bool, crash: str, time: float) -> Shown:
     world: Any = worlds(marks, crash)[time]
-    board, sent = tree_of(world), sent_in(world)
+    board, sent = tree_board(world), sent_in(world)
     paths = [node.path for node in server_of(world).nodes]
     down = "c1" not in world.processes
     if any(path.startswith("/queue/taken/") for path in paths):

@@ -9,12 +9,13 @@ from consensus_lab.kernel.picture import Board, Chip, Names, Path, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Pause, World
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._runs import stage_of, tree_of
+from consensus_lab.site.dials._runs import stage_of
 from consensus_lab.zookeeper.client import ZooKeeper, enter, leave
 from consensus_lab.zookeeper.recipes import locks
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.board.reading import past, server_of
+from consensus_lab.zookeeper.simulation.board.tree import tree_board
 
 CLIENTS = ("c1", "c2", "c3", "c4", "c5")
 READERS = ("c2", "c3", "c5")
@@ -78,7 +79,7 @@ def by_number(board: Board) -> Board:
 def show(gone: int, herd: bool, readers: bool, paused: bool) -> Shown:
     run = worlds(herd, readers, paused)
     world: Any = run[gone]
-    board = by_number(tree_of(world))
+    board = by_number(tree_board(world))
     holders = Names(name for name in CLIENTS if world.processes[name].holds and not (paused and gone and name == "c1"))
     sentences = [tr("The lock is held by {who}.", who=holders) if holders else tr("The lock is free.")]
     if gone:

@@ -92,12 +92,8 @@ class Start:
     def step(self, **changed: tuple[str, ...]) -> None:
         """Note the end of a step."""
         self.parts |= changed
-        cells = {
-            (row, 0): Chip(" · ".join(texts), "teal", "solid")
-            if row in changed
-            else Chip(" · ".join(texts), "ink", "hollow")
-            for row, texts in self.parts.items()
-        }
+        cells = {(row, 0): Chip(" · ".join(texts), "ink", "hollow") for row, texts in self.parts.items()}
+        cells |= {(row, 0): Chip(" · ".join(texts), "teal", "solid") for row, texts in changed.items()}
         self.boards.append(Board({}, Grid(ROWS, {0: Column()}, cells)))
 
     def waiting(self) -> tuple[str, ...]:

@@ -10,8 +10,9 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Submit, World
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.site.dials._runs import stage_of, tree_of
+from consensus_lab.site.dials._runs import stage_of
 from consensus_lab.zookeeper.simulation import cast
+from consensus_lab.zookeeper.simulation.board.tree import tree_board
 from consensus_lab.zookeeper.simulation.requests import Create, GetData, Multi, SetData
 
 OLD = {"host": b"db1", "port": b"5432"}
@@ -62,7 +63,7 @@ def run(way: str, moment: int) -> tuple[World, dict[str, bytes]]:
 
 def show(way: str, moment: int) -> Shown:
     world, found = run(way, moment)
-    board, address = tree_of(world), b":".join(found.values()).decode()
+    board, address = tree_board(world), b":".join(found.values()).decode()
     if found == NEW:
         sentence = tr("c2 has read {address}, the new version.", address=address)
     elif found == OLD:

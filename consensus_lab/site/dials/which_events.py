@@ -53,11 +53,7 @@ def show(watch: str, change: str, away: bool) -> Shown:
     world, got = run(watch, change, away), events(watch, change, away)
     received = tr("c1 gets {events}.", events=Names(got)) if got else tr("c1 gets no event.")
     stays = world.processes["c1"].view.watches
-    sentence = (
-        tr("{told} Its watch is still set.", told=received)
-        if stays
-        else tr("{told} Its watch is used up.", told=received)
-    )
+    sentence = tr("{told} Its watch is still set." if stays else "{told} Its watch is used up.", told=received)
     return Shown(watches_board(world)._replace(badges={}), sentence)
 
 

@@ -22,6 +22,7 @@ from consensus_lab.grading.lessons import Lesson, course
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH, speaking
 from consensus_lab.site.build import MARK, build, refuse_unfit
+from consensus_lab.site.package_cache import folder_checksum
 from consensus_lab.site.publishing.offline import LIST
 from consensus_lab.site.publishing.repository import known_address
 from consensus_lab.site.settings import Addresses
@@ -48,7 +49,8 @@ def folder_for(own: Sequence[Lesson]) -> Path:
 def build_if_needed(folder: Path, own: Sequence[Lesson], announce: Callable[[], object]) -> list[str]:
     """Make sure that the folder has a whole build of the present sources. Returns sentences on what the build lacks."""
     addresses = Addresses(repository=known_address())
-    sources = _checksum([PACKAGE, SOURCES, *(lesson.folder for lesson in (*course(), *own))]) + addresses.repository
+    homes = [PACKAGE, SOURCES, *(lesson.folder for lesson in (*course(), *own))]
+    sources = b"".join(folder_checksum(home, (".", "__pycache__")) for home in homes).decode() + addresses.repository
     with suppress(OSError, ValueError, KeyError, TypeError):  # there is no build, or a cleaner of caches has been here
         made, listed = (json.loads((folder / name).read_bytes()) for name in (MARK, LIST))
         whole = all((folder / name).stat().st_size == size for name, (_, size) in listed["files"].items())
@@ -63,16 +65,6 @@ def build_if_needed(folder: Path, own: Sequence[Lesson], announce: Callable[[], 
         lacking = build(folder, addresses=addresses, own=own)
     (folder / MARK).write_text(json.dumps({"sources": sources, "lacking": lacking}), encoding="utf-8")
     return lacking
-
-
-def _checksum(folders: Sequence[Path]) -> str:
-    digest = hashlib.sha256()
-    for folder in folders:
-        for path in sorted(folder.rglob("*")):
-            name = path.relative_to(folder)
-            if path.is_file() and not any(part.startswith((".", "__pycache__")) for part in name.parts):
-                digest.update(os.fsencode(name) + hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()
 
 
 class SiteServer(ThreadingTCPServer):

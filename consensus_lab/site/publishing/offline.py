@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 from pathlib import Path
+
+from consensus_lab.site.laboratory import checksum
 
 LIST = "offline.json"
 FORMAT = 1
@@ -16,13 +17,9 @@ NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf"
 def list_files(site: Path) -> None:
     """Write the checksum and the size of each file. The checksum of the whole list names the build."""
     files = {
-        path.relative_to(site).as_posix(): (_checksum(path.read_bytes()), path.stat().st_size)
+        path.relative_to(site).as_posix(): (checksum([path.read_bytes()]), path.stat().st_size)
         for path in sorted(site.rglob("*"))
         if path.is_file() and not any(map(path.match, NOT_FOR_READERS))
     }
-    listed = {"format": FORMAT, "build": _checksum(json.dumps(files).encode()), "files": files}
+    listed = {"format": FORMAT, "build": checksum([json.dumps(files).encode()]), "files": files}
     (site / LIST).write_text(json.dumps(listed, separators=(",", ":")), encoding="utf-8")
-
-
-def _checksum(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()[:16]

@@ -6,25 +6,24 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from consensus_lab.analysis.concurrency_sets import Local, Structure, structure
+from consensus_lab.grading.choices import markdown_table
 from consensus_lab.language.sentences import tr
 
 
 def concurrency_table(name: str) -> str:
     """A row for each local state of a commit protocol."""
     headings = (tr("While one process is"), tr("others may be"), tr("all voted yes"), tr("next states"), "")
-    lines = [f"| {' | '.join(headings)} |", "|---" * len(headings) + "|", *map(_row, structure(name))]
-    return "\n".join(lines)
+    return markdown_table([headings, *map(_row, structure(name))])
 
 
-def _row(state: Structure) -> str:
-    cells = (
+def _row(state: Structure) -> tuple[str, ...]:
+    return (
         f"**{state.local}**",
         _grouped(state.beside),
         tr("yes") if state.committable else tr("not known"),
         ", ".join(sorted(state.follows)) or tr("nothing"),
         _verdict(state),
     )
-    return f"| {' | '.join(cells)} |"
 
 
 def _grouped(locals_: Iterable[Local]) -> str:

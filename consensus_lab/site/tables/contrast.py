@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from consensus_lab.grading.choices import markdown_table
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.contrast import load_contrast, rows
 from consensus_lab.scenarios.contrast.result import HEADINGS
@@ -16,11 +17,6 @@ def contrast_table(name: str) -> str:
         if not result.costs_as_promised:
             raise BuildFailed(f"{result.player.name} costs {result.cost}, and its formula says {result.player.formula}")
     beats = "\n".join(beat for _, beat in script.beats)
-    lines = [_line(tuple(map(tr, HEADINGS))), "|---" * len(HEADINGS) + "|", *(_line(result.row) for result in results)]
-    return f"### {translated(script.title)}\n\n{translated(script.summary)}\n\n```text\n{beats}\n```\n\n" + "\n".join(
-        lines
-    )
-
-
-def _line(cells: tuple[str, ...]) -> str:
-    return f"| {' | '.join(map(translated, cells))} |"
+    cells = [map(tr, HEADINGS), *(result.row for result in results)]
+    table = markdown_table([list(map(translated, row)) for row in cells])
+    return f"### {translated(script.title)}\n\n{translated(script.summary)}\n\n```text\n{beats}\n```\n\n{table}"

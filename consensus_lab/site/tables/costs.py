@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any
 
+from consensus_lab.grading.choices import markdown_table
 from consensus_lab.kernel import Cast, Cost
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol
@@ -96,17 +98,11 @@ def _priced(
 
 
 def _table(variants: Iterable[str], formula: Callable[[str, int], Cost], cast: Callable[[str, int], Cast]) -> str:
-    rows = (
-        _row(variant, SIZES, [formula(variant, n) for n in SIZES], [played(cast(variant, n)) for n in SIZES])
-        for variant in variants
-    )
-    return _headed(rows)
+    return _headed(_priced({variant: partial(formula, variant) for variant in variants}, cast, played))
 
 
 def _headed(rows: Iterable[str]) -> str:
-    return "\n".join(
-        [f"| {tr('Variant')} | {' | '.join(map(tr, HEADINGS))} |", "|---" * (len(HEADINGS) + 1) + "|", *rows]
-    )
+    return "\n".join([markdown_table([[tr("Variant"), *map(tr, HEADINGS)]]), *rows])
 
 
 def _row(variant: str, sizes: Sequence[int], promised: list[Cost], measured: list[Cost]) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import Any
 
+from consensus_lab.grading.choices import markdown_table
 from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.site.behaviour import Seen, behaviour, class_named
@@ -19,11 +20,7 @@ def transition_table(name: str, class_name: str) -> str:
     """Every rule of a class with the states in which it ran; below, what was ignored and what no play has reached."""
     process = class_named(name, class_name)
     seen = behaviour(name)[process]
-    lines = [
-        f"| {' | '.join(map(tr, HEADINGS))} |",
-        "|---|---|---|---|---|",
-        *_rows(process, seen),
-    ]
+    lines = [markdown_table([list(map(tr, HEADINGS))]), *_rows(process, seen)]
     ignored, missing = _ignored(seen), unreached(process, seen)
     if ignored:
         lines += ["", tr("Heard and ignored, having no rule there: {messages}.", messages=ignored)]

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 import shutil
-import subprocess
 from pathlib import Path
 
 from consensus_lab.kernel import Context
 from consensus_lab.site.browser.completions import members_of
-from consensus_lab.site.laboratory import FOLDER
+from consensus_lab.site.laboratory import FOLDER, cache_folder, run_in
 from consensus_lab.site.package_cache import cached
 from consensus_lab.site.sources import SOURCES
 
@@ -24,8 +22,7 @@ LICENCES = "editor-licences.txt"
 def add_editor(site: Path) -> str | None:
     """Put the editor beside Python. Returns why there is none, as a sentence, or None."""
     version = hashlib.sha256(b"".join(file.read_bytes() for file in INPUTS) + BUNDLE.encode()).hexdigest()[:12]
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
-    bundle = cached(cache / f"editor-{version}", _bundle)
+    bundle = cached(cache_folder() / f"editor-{version}", _bundle)
     if isinstance(bundle, str):
         return f"the pages have no editor: {bundle}"
     (site / FOLDER).mkdir(exist_ok=True)
@@ -42,9 +39,7 @@ def _bundle(aside: Path) -> Path | str:
     for file in INPUTS:
         shutil.copyfile(file, aside / file.name)
     for command in ([npm, "install", "--ignore-scripts", "--no-audit", "--no-fund"], [node, "-e", BUNDLE]):
-        done = subprocess.run(
-            command, cwd=aside, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
-        )
+        done = run_in(command, aside)
         if done.returncode:
             return f"npm could not fetch and bundle CodeMirror: {done.stderr.strip()[-300:]}"
     licences = {file.read_bytes() for file in (aside / "node_modules").rglob("LICENSE")}
