@@ -77,8 +77,8 @@ class TestNoFaults:
         survives([stores(exercise, count) for count in (3, 5)], "calm", 6)
         operations = "Put(k, 0); Get(k); Add(k, -5); Add(k, 5); Get(k); Put(x, 0); Get(x); Get(z); Add(z, 0); Get(z)"
         operations += "; Add(k, 1); Add(k, 1); Get(k)"  # the same operation again is no retry
-        script = [line for operation in operations.split("; ") for line in call("c2", operation)]
-        performed(stores(exercise, calls=0, first=9), script, 1)
+        script = [f"submit c2 Call({operation})" for operation in operations.split("; ")]
+        answers_all(stores(exercise, calls=0, first=9), script, 1)
         for key in ("a b", "", "s1 leads in 1", "a:b,c|d=e/f"):  # a command of your own must carry these, too
             calls = (f"Put({key!r}, 1)", f"Add({key!r}, 2)", f"Get({key!r})")
             answers_all(stores(exercise, calls=0), [f"submit c2 Call({each})" for each in calls], 1)
@@ -97,6 +97,8 @@ class TestRetries:
         for write in ("Add(x, 10)", "Add(x, -1)", "Put(x, 5)"):  # 0 and None are results, too
             loses_a_reply(stores(exercise, calls=0), lambda leader, others: [], write=write)
         loses_a_reply(stores(exercise, calls=0), lambda leader, others: [f"crash {leader}"])
+        loses_a_reply(stores(exercise, calls=0), comes_back)
+        loses_a_reply(stores(exercise, calls=0), lambda leader, others: comes_back(leader, others[::-1]))
         delivers_old_requests(stores(exercise, calls=0))
         loses_a_reply(stores(exercise, clients=6, calls=0), much_later)
 
@@ -140,6 +142,7 @@ class TestOldLeaders:
             oversleeps(stores(exercise, calls=0), 1, after=write)
         oversleeps(stores(exercise, calls=0), 1, splits=True)
         oversleeps(stores(exercise, calls=0), 1, rereads=False)  # the first read stays open, and is confirmed
+        oversleeps(stores(exercise, calls=0), 1, earlier=("c2", "c3"))  # their reads have the same number
         withstands(exercise, "hand-over | hold", 16, servers=(3, 3, 3, 5), clients=8, calls=0)
         withstands(exercise, "outage", 2, clients=6, calls=0, first=9)
         withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
@@ -165,6 +168,14 @@ def restart_all(leader, others):
 def much_later(leader, others):
     """A table that forgets old rows, by their age or by their number, has forgotten that of c1 after this."""
     return [line for turn in range(16) for line in (*call(f"c{2 + turn % 5}", "Add(y, 1)"), "run for 2 s")]
+
+
+def comes_back(leader, others):
+    """The leader is replaced without a crash. If `others[0]` succeeds it, it then has the best log, and leads again."""
+    script = [*links("cut", [leader], others), *links("cut", others, [leader]), *call("c2", "Add(y, 1)")]
+    script += [*links("heal", [leader], others), *links("heal", others, [leader]), "run for 1.5 s"]
+    script += [f"cut {others[0]} -> {others[1]}", "submit c3 Call(Add(y, 1))", "run for 0.15 s"]
+    return [*script, f"crash {others[0]}"]
 
 
 def picks_of(trace):
@@ -240,7 +251,7 @@ def delivers_an_old_read(played, seed=1):
 def answers_all(played, script, seed):
     """Every request of the script must be answered before the deadline."""
     __tracebackhide__ = True
-    for seconds in (1, PATIENCE):
+    for seconds in (1, 3, PATIENCE):
         trace = performed(played, [*script, f"run for {seconds:g} s"], seed)
         if not (waiting := played.service.waiting(trace[-1].world, ())):
             return
@@ -270,7 +281,7 @@ def leads_again(played, seed=1):
         performed(played, [*script, f"run {steps}", *loss, *reads, "run for 0.2 s"], seed)
 
 
-def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False, rereads=True):
+def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False, rereads=True, earlier=("c3",)):
     """The leader stands still in the middle of a read, while the others elect a new one and change the value.
 
     When it wakes, it gets `after` from another client and the next read of the same one. Only then come its timers,
@@ -280,7 +291,8 @@ def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False, rere
     __tracebackhide__ = True
     servers = leader_first(played, seed)
     few, many = servers[: len(servers) // 2], servers[len(servers) // 2 :]
-    script = [*call("c3", before), *links("cut", [*many, "c1"], few), "submit c2 Call(Get(x))", "run for 0.07 s"]
+    script = [line for client in earlier for line in call(client, before)]
+    script += [*links("cut", [*many, "c1"], few), "submit c2 Call(Get(x))", "run for 0.07 s"]
     script += [*links("cut", ["c2"], few), *links("cut", few, many), *(f"pause {server}" for server in few)]
     script += [*call("c1", "Put(x, 2)"), "run until c2.open = None", *links("cut", ["c2", "c3"], many)]
     script += [*links("reset", ["c2"], few), *links("heal", ["c2"], few)]  # the retries of the first read are lost

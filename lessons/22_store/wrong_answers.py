@@ -375,3 +375,26 @@ class PutsReadsIntoItsTable(Store):
     def finish(self, read, ctx):
         self.replies[read.client] = Reply(read.number, self.execute(read.operation))
         super().finish(read, ctx)
+
+
+@bug("OldLeaders")
+class CountsForAnotherClientsRead(Store):
+    """looks at the number that a confirmation names, but not at the client"""
+
+    def count(self, answer, ctx):
+        for read in [read for read in self.reads.values() if read.number == answer.read.number]:
+            super().count(Confirmed(answer.promise, read), ctx)
+
+
+@bug("Retries")
+@dataclass
+class ClearsItsTableWhenDeposed(Store):
+    """takes its table for a leader's state, and clears it when it no longer leads"""
+
+    led: bool = False
+
+    def serve(self, request, ctx):
+        if self.led and not self.leads:
+            self.replies = {}
+        self.led = self.leads
+        super().serve(request, ctx)

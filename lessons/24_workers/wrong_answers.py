@@ -211,6 +211,18 @@ class EndsWithItsSession(Program):
 
 
 @bug("WorkersFail")
+class EndsWithItsSecondSession(EndsWithItsSession):
+    """begins a new session only once, because its try is not in a loop"""
+
+    async def worker(self, do):
+        try:
+            await super().worker(do)
+        except SessionExpiredError:
+            await self.zk.restart()
+            await super().worker(do)
+
+
+@bug("WorkersFail")
 class DeliversLate(Program):
     """keeps its result over a new session, and overwrites that of the worker who took over"""
 

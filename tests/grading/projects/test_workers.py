@@ -37,6 +37,7 @@ CAUSES = {
     "PersistentWorker": "No master gives it out again",
     "DeletesTheTaskFirst": "crashes while do runs: DONE",
     "EndsWithItsSession": "it must go on with a new session",
+    "EndsWithItsSecondSession": "it must go on with a new session",
     "DeliversLate": "FINAL: /results/t1 was changed",
     "NoElection": "ONE MASTER",
     "StaysInOffice": "ONE MASTER",
