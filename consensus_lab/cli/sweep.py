@@ -221,7 +221,7 @@ def submissions(
             number, *rest = file.relative_to(scratch).parts if file.is_relative_to(scratch) else ("",)
             return str(paths[int(number)].joinpath(*rest) if number else file)
 
-        items, kept = handed_in(folders, shown), KeptResults(resume, common) if resume else None
+        items, kept = handed_in(folders, shown, folders != [*paths]), KeptResults(resume, common) if resume else None
         left, ignored = kept.left(items) if kept else items, [Path(shown(each)) for each in passed_over(folders)]
         carry_out(Work("submissions", common), left, options | {"students": students, "all": items}, 1, kept, ignored)
 

@@ -39,15 +39,21 @@ class Submissions:
         return _submission(student, self.files[student]) | {"file": self.shown(self.files[student])}
 
 
-def submissions(paths: Iterable[Path], shown: Callable[[Path], str] = str) -> Submissions:
+def submissions(paths: Iterable[Path], shown: Callable[[Path], str] = str, several: bool = False) -> Submissions:
     """The submissions by student. A folder holds packs, files STUDENT.py, or folders STUDENT.
 
-    Several of one student are numbered, as in ``ada / 2``. Raises BadInput if there is none, or one cannot be read.
+    A download may have `several` of one student, which are numbered, as in ``ada / 2``. Elsewhere that raises BadInput,
+    and so does a file that cannot be read, or a class without any.
     """
     found: dict[str, list[Path]] = {}
     for student, file in dict.fromkeys(each for path in paths for each in _files(path)):
         _submission(student, file)  # an unreadable file is refused before any is graded
         found.setdefault(author(student), []).append(file)
+    for student, own in () if several else found.items():
+        exact = {file.parent for file in own if _is_exercise(file)}
+        own[:] = [file for file in own if _is_exercise(file) or file.parent not in exact]
+        if own[1:]:
+            raise BadInput(f"{student} has two submissions, {own[0]} and {own[1]}: name one of them")
     if not found:
         raise BadInput("there is no submission here: packs, files STUDENT.py, or folders with STUDENT/exercise.py")
     named = ((f"{who} / {n}" if own[1:] else who, file) for who, own in found.items() for n, file in enumerate(own, 1))

@@ -137,7 +137,7 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
 )
 def test_no_answer_of_a_student_is_dropped_or_stops_the_class(files):
     folder = sorted_out(download(files | {"bob_2_200_exercise.py": ""}), Path("sorted"), open_packs=False)
-    found = submissions([folder])
+    found = submissions([folder], several=True)
     assert list(found.files) == ["ada (1) / 1", "ada (1) / 2", "bob (2)"]
     assert {row["text"][-2:] for row in found} == {"#a", "#b", ""}
 

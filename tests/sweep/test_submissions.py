@@ -33,6 +33,7 @@ def test_a_folder_holds_files_or_folders_called_after_students(tmp_path: Path) -
     hand_in(tmp_path / "ada.py")
     hand_in(tmp_path / "bob" / "exercise.py")
     hand_in(tmp_path / "bob" / "notes.py")
+    hand_in(tmp_path / "bob" / "exercise_old.py")
     hand_in(tmp_path / "cem" / "answer.py")
     found = submissions([tmp_path])
     assert [row["student"] for row in found] == ["ada", "bob", "cem"]
@@ -41,10 +42,11 @@ def test_a_folder_holds_files_or_folders_called_after_students(tmp_path: Path) -
     assert submissions([tmp_path / "bob"])[0]["student"] == "bob"
 
 
-def test_two_files_of_one_student_are_both_kept(tmp_path: Path) -> None:
+def test_two_files_of_one_student_are_refused(tmp_path: Path) -> None:
     hand_in(tmp_path / "ada.py")
     hand_in(tmp_path / "more" / "ada.py")
-    assert list(submissions([tmp_path / "ada.py", tmp_path / "more" / "ada.py"]).files) == ["ada / 1", "ada / 2"]
+    with pytest.raises(BadInput, match="ada has two submissions"):
+        submissions([tmp_path / "ada.py", tmp_path / "more" / "ada.py"])
 
 
 def test_nothing_handed_in_is_refused(tmp_path: Path) -> None:
