@@ -78,4 +78,4 @@ def dial() -> Dial:
         Control("crash", tr("c1 crashes"), crashes),
         Control("time", tr("Moment"), times, slider=True),
     )
-    return Dial(tr("One bill, two consumers and a crash"), controls, show)
+    return Dial(tr("One bill, two consumers and a crash"), controls, show, telling=(0, 1, 2))

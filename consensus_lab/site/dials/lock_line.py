@@ -100,4 +100,4 @@ def dial() -> Dial:
         Control("readers", tr("c2, c3 and c5"), {False: tr("want to write"), True: tr("only read")}),
         Control("paused", tr("The first holder"), {False: tr("releases the lock"), True: tr("is paused")}),
     )
-    return Dial(tr("Five clients in line for a lock"), controls, show)
+    return Dial(tr("Five clients in line for a lock"), controls, show, telling=(1, 0, 0, 0))

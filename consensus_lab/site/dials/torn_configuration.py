@@ -81,4 +81,4 @@ def dial() -> Dial:
         Control("way", tr("c1 publishes with"), ways),
         Control("moment", tr("When it publishes"), moments, slider=True),
     )
-    return Dial(tr("The database moves from db1:5432 to db2:6000"), controls, show)
+    return Dial(tr("The database moves from db1:5432 to db2:6000"), controls, show, telling=(0, 1))
