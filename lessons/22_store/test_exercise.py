@@ -12,14 +12,16 @@ from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.fault_profile import CALM
 from consensus_lab.check.fuzz.schedules import PATIENCE, SCHEDULES, Mix, Schedule
 from consensus_lab.check.incremental.monitor import ClaimFailed
-from consensus_lab.grading.exercise_checks import trace_of
+from consensus_lab.grading.exercise_checks import begin, perform, trace_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.projects import stage
 from consensus_lab.grading.projects.runs import costs_of, refute, seed_offset, survives
 from consensus_lab.kernel.service import stall
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.store_cast import cast
 from consensus_lab.sim import Crash, HealAll, Pick
+from consensus_lab.sim.pickers import Seeded
 
 points = pytest.mark.points
 
@@ -182,12 +184,39 @@ def picks_of(trace):
     return [Pick(step.choice, step.world.now) for step in trace]
 
 
+def opening(second="Get(x)"):
+    return [*call("c1", "Put(x, 1)"), *call("c1", second), "run for 0.5 s"]
+
+
 def performed(played, script, seed, second="Get(x)"):
-    """The trace of a script, which begins when two requests were served. Raises Refuted for a wrong answer."""
+    """The trace of a script, which begins when two requests were served. Raises Refuted for a broken promise."""
     __tracebackhide__ = True
-    seed += seed_offset()
-    lines = [*call("c1", "Put(x, 1)"), *call("c1", second), "run for 0.5 s", *script]
-    trace = trace_of(played.claiming(), "\n".join(lines), seed=seed)
+    return judged(played, [*opening(second), *script], seed + seed_offset())
+
+
+def repaired_at_its_stall(played, lines, seed):
+    """If the script waits in vain for a reply: its lines up to there, and then the end of all cuts and pauses."""
+    run = begin(played.claiming(), Seeded(seed))
+    try:
+        perform(run, "\n".join(lines))
+    except ScriptError as error:
+        if lines[error.line - 1].startswith("run until"):
+            paused = [name for name, machine in run.world.machines.items() if machine.up and not machine.running]
+            repairs = [f"resume {name}" for name in paused] + ["heal all"] * bool(run.world.network.cuts)
+            return [*lines[: error.line - 1], *(["run for 3 s", *repairs] if repairs else [])]
+    return None
+
+
+def judged(played, lines, seed):
+    """A reply is due only after the faults have ended, so a script that stalls ends with a repair and the deadline."""
+    __tracebackhide__ = True
+    try:
+        trace = trace_of(played.claiming(), "\n".join(lines), seed=seed)
+    except Refuted as error:
+        has_raised = type(error) is not Refuted or error.finding is None or error.finding.raised
+        if has_raised or not (shorter := repaired_at_its_stall(played, lines, seed)):
+            raise
+        return meets_the_deadline(played, shorter, seed)
     for violation in trace[-1].world.violations(played.invariants):
         refute(Campaign(played, ()), Failure(seed, CALM, ClaimFailed(violation), picks_of(trace)))
     return trace
@@ -251,12 +280,18 @@ def delivers_an_old_read(played, seed=1):
 def answers_all(played, script, seed):
     """Every request of the script must be answered before the deadline."""
     __tracebackhide__ = True
-    for seconds in (1, 3, PATIENCE):
-        trace = performed(played, [*script, f"run for {seconds:g} s"], seed)
+    meets_the_deadline(played, [*opening(), *script], seed + seed_offset())
+
+
+def meets_the_deadline(played, lines, seed):
+    """The long wait is split up, because one line of a script may take only so many steps."""
+    __tracebackhide__ = True
+    for waits in ([1], [3], [1, *[PATIENCE / 5] * 5]):
+        trace = judged(played, [*lines, *(f"run for {seconds:g} s" for seconds in waits)], seed)
         if not (waiting := played.service.waiting(trace[-1].world, ())):
-            return
+            return trace
     healed = next((place for place, step in enumerate(trace) if isinstance(step.choice, HealAll)), 0)
-    refute(Campaign(played, ()), Failure(seed, CALM, ClaimFailed(stall(waiting), healed), picks_of(trace)))
+    return refute(Campaign(played, ()), Failure(seed, CALM, ClaimFailed(stall(waiting), healed), picks_of(trace)))
 
 
 def leads_again(played, seed=1):

@@ -127,3 +127,19 @@ def test_each_way_to_judge_refutes_a_bug(name: str, warm, tmp_path: Path):
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("ignored", "stage"),
+    [
+        ("request.operation == Put('x', 1)", "NoFaults"),  # before every script
+        pytest.param("request.operation == Add('x', 100)", "Retries", marks=pytest.mark.soak),  # while links are cut
+    ],
+)
+def test_a_stall_in_the_middle_of_a_script_is_reported_as_the_broken_promise(ignored, stage, warm, tmp_path: Path):
+    book = hand_in(STORE, Answer("solution"), tmp_path)
+    text = book.exercise.read_text("utf-8").replace("if not self.leads:", f"if not self.leads or {ignored}:")
+    book.exercise.write_text(text, "utf-8")
+    (message,) = failures(grade(book, only=stage, briefly=True, start=warm))
+    assert message.startswith("ANSWERED")
+    assert "All nodes and all links work" in message
