@@ -5,17 +5,23 @@ nothing of your messages, records and fields.
 """
 
 from dataclasses import replace
+from itertools import permutations
 
 import pytest
 
+from consensus_lab.check.fuzz.campaign import Campaign, Failure
+from consensus_lab.check.fuzz.fault_profile import CALM
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
+from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.projects import stage
-from consensus_lab.grading.projects.runs import refute_run, survives, survives_script
+from consensus_lab.grading.projects.runs import refute, refute_run, survives, survives_script
 from consensus_lab.kernel import Force
-from consensus_lab.language.sentences import tr
-from consensus_lab.protocols.atomic_commit import cast
-from consensus_lab.sim import Deliver, Pick
+from consensus_lab.kernel.service import stall
+from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.protocols.atomic_commit import Begin, cast
+from consensus_lab.sim import Deliver, Pick, RuleFailed, Submit, World
+from consensus_lab.sim.pickers import Seeded
 
 points = pytest.mark.points
 
@@ -62,11 +68,33 @@ class TestNoFaults:
         willing = [cast(count, disks=False, punctual=True, server=exercise.Server) for count in (3, 2, 5)]
         plays(willing, "calm", 30, shrinks=False)
         plays(cast(3, disks=False, punctual=True, first=9, server=exercise.Server), "calm", 2, shrinks=False)
+        begins_just_in_time(willing[-1])
 
     @points(5, rubric="safety")
     def test_all_abort_if_one_is_not_willing(self, exercise):
         refusals = (("s3",), ("s1",), ("s2",), ("s4",), ("s2", "s4"))
         plays([cast(4, unwilling, disks=False, server=exercise.Server) for unwilling in refusals], "calm", 40)
+
+
+def begins_just_in_time(played, due=2_999_000):
+    """Begin comes at the end of its 3 seconds, so the others hear of it even later. Times are in microseconds."""
+    __tracebackhide__ = True
+    world, picker, picks = World.of(replace(played, requests=())), Seeded(1), []
+    pending = [Pick(Submit("s1", Begin()), due)]
+    while world.now < 2 * due and len(picks) < 5_000:
+        pick = picker.pick(world)
+        if pending and (pick is None or pick.at > due):
+            pick = pending.pop()
+        if pick is None:
+            return
+        try:
+            world = world.step(*pick).world
+        except RuleFailed as error:
+            refute_run(played, picks, in_clauses(str(error)))
+        picks.append(pick)
+        for violation in world.violations():
+            sentence = tr("{claim}. In this run Begin takes almost the full 3 seconds.", claim=violation.in_words)
+            refute_run(played, picks, sentence)
 
 
 def commits(server):
@@ -161,3 +189,22 @@ class TestCooperation:
         larger = [each for each in casts(exercise.Server) if len(each.addresses) > 2]
         plays(larger, replace(EVERYTHING, minority_down=True), 420)
         plays(cast(5, server=exercise.Server), BLACKOUT, 300)
+        learns_late(cast(3, server=exercise.Server))
+
+
+def learns_late(played):
+    """Two servers ask each other in vain. Then one hears the decision from the third, which stops for good."""
+    __tracebackhide__ = True
+    calm = trace_of(played, "submit s1 Begin\nrun for 20 s")
+    steps, world = next((count, step.world) for count, step in enumerate(calm) if step.world.decisions)
+    first = world.decisions[0][0]
+    for lucky, last in permutations(name for name in played.addresses if name != first):
+        script = f"submit s1 Begin\nrun {steps}\npartition {first} | {lucky} {last}\nrun for 10 s\nheal all\n"
+        script += f"partition {first} {lucky} | {last}\nrun for 20 s\ncrash {first}\n"
+        for lost in trace_of(played, script)[-1].world.network.flight:
+            script += f"drop {lost.sender} -> {lost.to} oldest {type(lost.message).__name__}\n"
+        healed, trace = (trace_of(played, f"{script}heal all\n{wait}") for wait in ("", "run for 20 s"))
+        if waiting := played.service.waiting(trace[-1].world, ()):
+            picks = [Pick(step.choice, step.world.now) for step in trace]
+            error = ClaimFailed(stall(waiting, played.service), len(healed))
+            refute(Campaign(played, ()), Failure(1, CALM, error, picks))

@@ -7,6 +7,7 @@ from solution_chain import Server as Chain
 from solution_presumed_commit import Server as PresumedCommit
 
 from consensus_lab.grading.projects import bug
+from consensus_lab.kernel import message, upon
 from consensus_lab.protocols.atomic_commit import Abort, Commit
 
 
@@ -304,3 +305,37 @@ class AsksOneAtATime(Server):
             self.asked += 1
         else:
             super().lose_patience(timer, ctx)
+
+
+@bug("NoFaults")
+class WaitsExactlyThreeSeconds(Server):
+    """waits as long as Begin may take, but not for the request to vote that follows it"""
+
+    def start(self, start, ctx):
+        ctx.set_timer(Overdue(), 3.0)
+
+
+@message
+class InDoubt:
+    pass
+
+
+@bug("Cooperation")
+@dataclass
+class GivesUpOnAPeerInDoubt(Server):
+    """never asks a participant again that was in doubt, too, although it may have heard the decision since"""
+
+    unsure: frozenset = frozenset()
+
+    @property
+    def others(self):
+        return super().others - self.unsure
+
+    def answer(self, question, ctx):
+        if self.verdict is None and self.prepared:
+            ctx.reply(InDoubt())
+        super().answer(question, ctx)
+
+    @upon(InDoubt)
+    def strike_off(self, reply, ctx):
+        self.unsure |= {ctx.sender}

@@ -49,6 +49,7 @@ CAUSES = {
     "SplitsAtAColon": "NoNodeError: /tasks/",
     "StopsAtAVanishedWorker": "NO WASTE",
     "ReservesAName": "idle has no result",
+    "ComparesTheNumberOfWorkers": "DONE",
     "TriesThreeTimes": "NO WASTE",
     "RemembersItsLastTerm": "NodeExistsError",
 }

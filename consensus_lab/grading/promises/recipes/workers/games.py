@@ -68,6 +68,10 @@ def _comings_and_goings(program: type, case: Case) -> Iterator[Game]:
         acts += [partial(case.submits, task=f"t{at}", data=b"job"), partial(Run.take, step=Step.EXPIRE, client=victim)]
     yield _with_slow_work(Game(program, case), acts)
     yield Game(program, case).play((), acts)  # a worker that stays in `do` never gets a second session to lose
+    unnoticed = _with_slow_work(Game(program, case), case.starts)
+    for victim in victims:  # all come back under new names before the master looks again
+        unnoticed.make([ClientMove(Step.EXPIRE, victim)]).calm("c1")
+    yield unnoticed.play((), case.tasks)
     moves = _with_slow_work(Game(program, case), [*case.starts, *case.spares, case.tasks[0]]).moves
     places = [at for at, move in enumerate(moves) if move == (Step.GO_ON, "c1") and case.tasks[0] in moves[:at]]
     for place, victim in product(places[:MOST_POINTS], () if "c1" in victims else victims):
