@@ -145,6 +145,7 @@ class TestOldLeaders:
         oversleeps(stores(exercise, calls=0), 1, splits=True)
         oversleeps(stores(exercise, calls=0), 1, rereads=False)  # the first read stays open, and is confirmed
         oversleeps(stores(exercise, calls=0), 1, earlier=("c2", "c3"))  # their reads have the same number
+        oversleeps(stores(exercise, calls=0), 1, during="Put(y, 1)")
         withstands(exercise, "hand-over | hold", 16, servers=(3, 3, 3, 5), clients=8, calls=0)
         withstands(exercise, "outage", 2, clients=6, calls=0, first=9)
         withstands(exercise, "partition reset reach | hold pause skew", 12, servers=(3, 5))
@@ -316,18 +317,21 @@ def leads_again(played, seed=1):
         performed(played, [*script, f"run {steps}", *loss, *reads, "run for 0.2 s"], seed)
 
 
-def oversleeps(played, seed, before="Get(x)", after="Get(x)", splits=False, rereads=True, earlier=("c3",)):
+def oversleeps(
+    played, seed, before="Get(x)", during="Get(x)", after="Get(x)", splits=False, rereads=True, earlier=("c3",)
+):
     """The leader stands still in the middle of a read, while the others elect a new one and change the value.
 
     When it wakes, it gets `after` from another client and the next read of the same one. Only then come its timers,
     and what the others have sent for the first read. With five servers, one follower sleeps with it, and still takes
-    it for the leader. If only writes come `before`, it stands still in its very first read.
+    it for the leader. If only writes come `before`, it stands still in its very first read. If it stands
+    still `during` a write instead, it commits that write after the reads arrive, which does not prove that it leads.
     """
     __tracebackhide__ = True
     servers = leader_first(played, seed)
     few, many = servers[: len(servers) // 2], servers[len(servers) // 2 :]
     script = [line for client in earlier for line in call(client, before)]
-    script += [*links("cut", [*many, "c1"], few), "submit c2 Call(Get(x))", "run for 0.07 s"]
+    script += [*links("cut", [*many, "c1"], few), f"submit c2 Call({during})", "run for 0.07 s"]
     script += [*links("cut", ["c2"], few), *links("cut", few, many), *(f"pause {server}" for server in few)]
     script += [*call("c1", "Put(x, 2)"), "run until c2.open = None", *links("cut", ["c2", "c3"], many)]
     script += [*links("reset", ["c2"], few), *links("heal", ["c2"], few)]  # the retries of the first read are lost

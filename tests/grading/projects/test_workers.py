@@ -50,6 +50,8 @@ CAUSES = {
     "StopsAtAVanishedWorker": "NO WASTE",
     "ReservesAName": "idle has no result",
     "ComparesTheNumberOfWorkers": "DONE",
+    "LeadsWhenItsPredecessorGoes": "ONE MASTER",
+    "RecountsWhenItTakesOffice": "COUNTED",
     "TriesThreeTimes": "NO WASTE",
     "RemembersItsLastTerm": "NodeExistsError",
 }

@@ -73,6 +73,11 @@ def _comings_and_goings(program: type, case: Case) -> Iterator[Game]:
         unnoticed.make([ClientMove(Step.EXPIRE, victim)]).calm("c1")
     yield unnoticed.play((), case.tasks)
     moves = _with_slow_work(Game(program, case), [*case.starts, *case.spares, case.tasks[0]]).moves
+    for (victim, slow), steps in product([("c1", "c2"), ("c2", "c1")] * ("c1" in victims), range(IN_A_ROW)):
+        _calm_but_for_work(game := Game(program, case).make([*moves, case.tasks[1]]))
+        game.make([ClientMove(Step.CRASH, victim), case.tasks[2], *[ClientMove(Step.GO_ON, slow)] * steps])
+        game.calm(slow)  # one of three masters is gone, and the first that remains stalls while all others go on
+        yield game.play(())
     places = [at for at, move in enumerate(moves) if move == (Step.GO_ON, "c1") and case.tasks[0] in moves[:at]]
     for place, victim in product(places[:MOST_POINTS], () if "c1" in victims else victims):
         yield _with_slow_work(Game(program, case).make(moves[:place]), [ClientMove(Step.CRASH, victim)])
