@@ -201,7 +201,7 @@ def test_a_test_killed_by_the_system_is_run_again_and_then_counts_as_not_judged(
     assert (report.status, report.score) == ("unjudged", 1.0)
     assert report.results[0].message == child_process.KILLED
     (told,) = advice(Workbook(tiny, tiny.folder / "submission.py"), report, {})
-    assert told.startswith("  Some tests could not be judged. What has passed before still counts. Try again: ")
+    assert told.startswith("Some tests could not be judged. What has passed before still counts. Try again: ")
 
 
 def test_a_file_that_never_ends_loading_is_an_error_within_seconds(tiny: Lesson):

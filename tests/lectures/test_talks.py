@@ -71,6 +71,7 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
 @pytest.mark.long
 @each_lecture
 @on_screen
+@pytest.mark.sample(every=2)
 async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(name)

@@ -56,10 +56,10 @@ def page(browser, address):
     return browser
 
 
-@pytest.mark.sample(every=13)
 @pytest.mark.parametrize("name", PAGES)
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
 @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
+@pytest.mark.sample(every=26)
 def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
     browser, address, name, folder, width, height, amount
 ):

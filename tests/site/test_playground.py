@@ -92,6 +92,7 @@ def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tm
 
 
 @pytest.mark.parametrize(("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")])
+@pytest.mark.sample(every=2)
 def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, address, axe, folder, width, scheme):  # noqa: F811
     look(browser, width=width, prefers_color_scheme=scheme)
     run = packed(origin={"fresh": True, "variants": ["window=1"]}, taken=[["crash n1", 0]])

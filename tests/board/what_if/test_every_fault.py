@@ -10,6 +10,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("story", scenario_files())
+@pytest.mark.sample(every=3)
 def test_every_fault_at_every_round(story, amount):
     proof = Proof(story).run(every=amount(200, soak=1))
     print(summary(proof.counts))

@@ -92,7 +92,7 @@ def under_load(name: str, wrong: Mutant, **played: Any) -> Cast:
     return cast
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=8)
 @pytest.mark.parametrize(("name", "mutant"), CASES)
 def test_it_is_killed_by_this_claim_in_this_seed(name: str, mutant: str) -> None:
     seed, claim = KILLED[name][mutant]

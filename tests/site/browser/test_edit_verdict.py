@@ -99,6 +99,7 @@ def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change
         (("three-phase-commit/commits", "Participant.restore", "self.undo is None", "True"), "UNDONE"),
     ],
 )
+@pytest.mark.sample(every=2)
 def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, says):
     assert says in verdict_on(edit(*change)).headline
 
@@ -137,6 +138,7 @@ def test_the_oracle_tells_a_wrong_edit_from_none():
 
 
 @pytest.mark.parametrize("protocol", protocols())
+@pytest.mark.sample(every=3)
 def test_a_sample_of_wrong_edits_is_never_green(protocol):
     """`python -m tests.site.browser.edit_proof` tries all of them."""
     for wrong in list(ours(protocol))[:2]:

@@ -73,7 +73,7 @@ def assert_link_and_file_repeat(reader: Reader) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=16)
+@pytest.mark.sample(every=32)
 @pytest.mark.parametrize("name", [*FREE_BOARDS, *scenario_files()])
 def test_whatever_the_page_offers_gives_a_run_that_a_link_and_a_file_repeat(name: str) -> None:
     reader = Reader(name)

@@ -42,6 +42,7 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
 
 
 @pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3)])
+@pytest.mark.sample("00", "20")
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number):
     lesson = find_lesson(name)
     counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(2))

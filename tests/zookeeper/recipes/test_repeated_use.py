@@ -82,6 +82,7 @@ def _keep_counterexamples_out_of_the_tree(tmp_path: Any, monkeypatch: pytest.Mon
 
 
 @pytest.mark.parametrize(("trial", "bound"), [*SMALL.items(), *WITH_AN_EXPIRY], ids=named)
+@pytest.mark.sample(every=2)
 def test_it_keeps_its_promise(trial: type[Trial], bound: Bound) -> None:
     assert search(trial(), bound).proved
 

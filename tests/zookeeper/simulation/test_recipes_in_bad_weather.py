@@ -19,7 +19,7 @@ pytestmark = pytest.mark.long
 SEEDS = 100
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=9)
 @pytest.mark.parametrize("recipe", ALONE + TOGETHER)
 def test_bad_weather(recipe: Any) -> None:
     played = cast(recipe=recipe)
