@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded, read_at_most
+from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
 
 MOST_BYTES, MOST_TITLE_ROWS = 5_000_000, 10
 COLUMNS = {
@@ -91,12 +91,7 @@ def _student(row: dict[str, str]) -> Student:
 
 
 def _text(path: Path) -> str:
-    try:
-        data = read_at_most(path, MOST_BYTES + 1)
-    except OSError as error:
-        raise BadInput(f"cannot read {path}: {error.strerror}") from None
-    if len(data) > MOST_BYTES:
-        raise BadInput(f"cannot read {path}: it has more than {MOST_BYTES:,} characters")
+    data = read_whole(path, MOST_BYTES)
     with suppress(UnicodeDecodeError):
         if "\0" not in (text := decoded(data)):
             return text

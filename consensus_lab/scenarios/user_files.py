@@ -35,14 +35,20 @@ def read_at_most(path: Path, size: int) -> bytes:
     return bytes(data)
 
 
-def read_text(path: Path, errors: str = "strict") -> str:
-    """The text of a file. Raises BadInput, with its name, if it cannot be read, is too long, or is no text."""
+def read_whole(path: Path, most: int) -> bytes:
+    """A file of at most this size. Raises BadInput, with its name, if it cannot be read or is longer."""
     try:
-        data = read_at_most(path, MOST_CHARACTERS + 1)
+        data = read_at_most(path, most + 1)
     except OSError as error:
         raise BadInput(f"cannot read {path}: {error.strerror}") from None
-    if len(data) > MOST_CHARACTERS:
-        raise BadInput(f"cannot read {path}: it has more than {MOST_CHARACTERS:,} characters")
+    if len(data) > most:
+        raise BadInput(f"cannot read {path}: it has more than {most:,} characters")
+    return data
+
+
+def read_text(path: Path, errors: str = "strict") -> str:
+    """The text of a file. Raises BadInput, with its name, if it cannot be read, is too long, or is no text."""
+    data = read_whole(path, MOST_CHARACTERS)
     try:
         return decoded(data, errors)
     except UnicodeDecodeError as error:
