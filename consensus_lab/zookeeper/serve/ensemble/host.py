@@ -176,7 +176,7 @@ class QuorumHost(Host):
             self._held.append((sender, message))
         elif type(message) is Mark:
             self._mark(message.then)
-        elif type(message) is not Prepared or self._admits(message):
+        elif type(message) is not Prepared or not self._peer.history.serving or self._admits(message):
             super()._step(sender, message, now)
             if self._postponed and not self._peer.history.serving:
                 self._take_postponed()  # their zxids belong to an epoch that is over

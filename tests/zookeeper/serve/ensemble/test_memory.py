@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
@@ -140,9 +140,16 @@ class Disk:
         self.works = threading.Event()
         self.works.set()
 
+    async def __aenter__(self) -> None:
+        pass
+
+    async def __aexit__(self, *error: object) -> None:
+        """A server that stops waits for its disk. If that still stood, a timeout would hide the failed assertion."""
+        self.works.set()
+
 
 @pytest.fixture
-def disk(monkeypatch: pytest.MonkeyPatch) -> Iterator[Disk]:
+def disk(monkeypatch: pytest.MonkeyPatch) -> Disk:
     disk, append = Disk(), LogFile.append
 
     def slowly(log: LogFile, bodies: Sequence[bytes]) -> int:
@@ -150,8 +157,7 @@ def disk(monkeypatch: pytest.MonkeyPatch) -> Iterator[Disk]:
         return append(log, bodies)
 
     monkeypatch.setattr(LogFile, "append", slowly)
-    yield disk
-    disk.works.set()
+    return disk
 
 
 async def greeted(learners: asyncio.Queue[PeerConnection]) -> tuple[PeerConnection, Zxid]:
@@ -223,7 +229,7 @@ def test_a_half_written_history_is_cut_like_any_other(tmp_path: Path, with_tree:
 @pytest.mark.long
 def test_a_follower_stops_reading_while_its_disk_is_behind(tmp_path: Path, disk: Disk) -> None:
     async def story() -> None:
-        async with playing(tmp_path, 1) as ensemble:
+        async with playing(tmp_path, 1) as ensemble, disk:
             line = await (await ensemble.elect(3)).get()
             await lead(line, 1)
             connection = ensemble.member.bus.connection_to("n3")
@@ -287,7 +293,7 @@ def test_a_leader_postpones_writes_while_its_own_disk_is_far_behind(
     tmp_path: Path, disk: Disk, monkeypatch: pytest.MonkeyPatch, recovers: bool
 ) -> None:
     async def story() -> None:
-        async with playing(tmp_path, 3) as ensemble:
+        async with playing(tmp_path, 3) as ensemble, disk:
             await followed(ensemble)
             member = ensemble.member
             disk.works.clear()
@@ -297,6 +303,7 @@ def test_a_leader_postpones_writes_while_its_own_disk_is_far_behind(
             if not recovers:
                 assert member.host._stalling is not None
                 member.host._stalling._run()  # syncLimit is over
+                member.host.deliver(member.host.me, member.host._postponed[-1])  # and a write comes in the same turn
                 await until(lambda: member.mode == "looking")
                 assert not member.host._postponed
             disk.works.set()
