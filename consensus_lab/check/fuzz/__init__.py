@@ -9,6 +9,7 @@ a large cast: it can only refute one. Its modules, from the bottom up:
 - `fault_profile`: which faults a seed has, and how often.
 - `agenda`, `simulation`, `network`, `faults`: one run.
 - `schedules`, `aimed`, `phases`: a run with faults that react to the servers, after which progress is demanded.
+- `plots`, `directed`: chains of faults, for any cast or from a grader.
 - `campaign`: many runs, until one fails.
 - `storms`: many runs of an exercise, with the faults that it states.
 - `replay`, `shortening`, `stalls`, `report`: make the run that failed short, and describe it.

@@ -119,6 +119,10 @@ class ConnectionRun(Run):
             self.pending -= 1
             self.take(message.to, queue.popleft())
 
+    def waiting_on(self, link: Link) -> list[Delivery]:
+        """The messages in flight on a link, the oldest first."""
+        return list(self._queues.get(link, ()))
+
     def lose_connection(self, a: Address, b: Address) -> None:
         """Lose the connection between a and b with all messages in flight, and notify the nodes that are up."""
         for link in ((a, b), (b, a)):

@@ -16,9 +16,11 @@ from dataclasses import replace
 from typing import Any, NamedTuple, cast
 
 from consensus_lab.check.fuzz.ambushes import Ambusher
+from consensus_lab.check.fuzz.directed import Directed, Director
 from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import CALM, PLOTS
 from consensus_lab.check.fuzz.faults import shuffled, start_faults
+from consensus_lab.check.fuzz.network import ConnectionRun
 from consensus_lab.check.fuzz.nodes import Step
 from consensus_lab.check.fuzz.plots import Plotter
 from consensus_lab.check.fuzz.schedules import Plan, Schedule
@@ -128,6 +130,10 @@ class Phases:
 
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
+        if isinstance(self.schedule, Directed):
+            assert isinstance(run, ConnectionRun), "a plot needs a cast with FIFO links"
+            Director(run, self._ask).play(self.schedule)
+            return
         if plots := [kind for kind in plan.profile.kinds if kind in PLOTS]:
             Plotter(run, plan.often, plots[run.below(len(plots))], self._ask_for).play(self.schedule)
             return
@@ -223,10 +229,13 @@ class Phases:
         is_read = any(isinstance(each, Call) and verb_and_arguments(each.operation)[0] == "get" for _, each in asked)
         if not asked or any(to in busy for to, _ in asked) or reads not in (None, is_read):
             return False
+        self._ask(asked)
+        return True
+
+    def _ask(self, asked: Asked) -> None:
         self._number += 1
         self._asked += asked
         self._submit(asked)
-        return True
 
     def _ask_again(self, run: Run, after: int) -> None:
         self._submit(self.service.again(self._view(), self._asked))
