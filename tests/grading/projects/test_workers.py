@@ -35,7 +35,7 @@ CAUSES = {
     "StumblesOverItself": "create is lost: it ended with NodeExistsError",
     "WorksAgain": "transaction is lost on its way: NO WASTE",
     "PersistentWorker": "No master gives it out again",
-    "DeletesTheTaskFirst": "crashes while do runs: DONE",
+    "DeletesTheTaskFirst": "No master gives it out again",
     "EndsWithItsSession": "it must go on with a new session",
     "EndsWithItsSecondSession": "it must go on with a new session",
     "DeliversLate": "FINAL: /results/t1 was changed",
@@ -54,6 +54,13 @@ CAUSES = {
     "RecountsWhenItTakesOffice": "COUNTED",
     "TriesThreeTimes": "NO WASTE",
     "RemembersItsLastTerm": "NodeExistsError",
+    "KeepsItsFirstName": "choose was given its old zk.me",
+    "GivesUpOnATask": "t1 waits",
+    "TrustsItsSecondJoin": "NodeExistsError",
+    "RepeatsAnOldAssignment": "NO WASTE",
+    "ReadsAHundredResults": "COUNTED",
+    "SkipsItsOwnWord": "supervised has no result",
+    "StoresInOrder": "SIDE BY SIDE",
 }
 SIMULATED = [stage.name for stage in WORKERS.exercises[:-1]]
 

@@ -95,9 +95,11 @@ class Game:
         for change in (each for each in news if isinstance(each, Change)):
             self.call = change.call
             promise.changed(run, change)
+            grew = promise.output and change.after.children(promise.output) != change.before.children(promise.output)
+            self._in_a_row = 0 if grew else self._in_a_row
         for self.call in run.latest.values():
             promise.goes_on(run, self.call)
-            if not self._in_a_row and run.depth(self.call.client) > MOST_DEPTH:
+            if not self._in_a_row and len(run.lines(self.call.client)) > MOST_DEPTH:
                 deeper = (
                     "it calls itself each time, and none of these calls returns. After about a thousand times it "
                     "reaches the limit that Python has for recursion. Use a loop."

@@ -101,7 +101,8 @@ class Promise:
     most_clients: ClassVar[int] = 3
     is_endless: ClassVar[bool] = False  # whether a call runs for as long as its program does
     rule: ClassVar[str] = ""  # the method that a failure names, if the class has several
-    most_in_a_row: ClassVar[int] = 200
+    output: ClassVar[str] = ""  # a node whose new children show progress, so that `most_in_a_row` counts anew
+    most_in_a_row: int = 200
     """Steps of the clients without a new call, write of the other client, or fault. A right answer needs a third."""
 
     def __init__(self, dice: Dice) -> None:

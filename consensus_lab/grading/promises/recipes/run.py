@@ -197,9 +197,9 @@ class Run:
         """Whether it is in `enter`, and can do nothing before that returns."""
         return m.Turn() in self._timers[client]
 
-    def depth(self, client: str) -> int:
-        """How many calls of the recipe are inside of each other now."""
-        return len(self.clients[client]._lines())
+    def lines(self, client: str) -> tuple[object, ...]:
+        """Where the recipe stands: a line for each of the calls that are inside of each other now."""
+        return tuple(self.clients[client]._lines())
 
     # -- for the adversary -------------------------------------------------------------------------------------------
 

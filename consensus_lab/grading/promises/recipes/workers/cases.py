@@ -12,7 +12,7 @@ from consensus_lab.grading.promises.recipes.workers.host import MASTER, WORKER
 from consensus_lab.grading.promises.recipes.workers.promises import LEDGERS, DoesEachTask, running
 from consensus_lab.language.sentences import tr
 
-MOST_TASKS = 4
+MOST_TASKS = 130
 MOST_REQUESTS = 60
 """For one task, with four workers. A master that reads all workers anew after each event needs about half."""
 
@@ -34,21 +34,11 @@ class Case(DoesEachTask):
         super().__init__(dice)
 
     def draw(self, dice: Dice) -> None:
-        trouble = self.trouble
-        first = [MASTER] * dice.count(min(2, trouble.masters), trouble.masters)
-        first += [WORKER] * dice.count(min(2, trouble.workers), trouble.workers)
-        starts = self.cast([*first, *trouble.mortal])
-        starts, self.spares = starts[: len(first)], starts[len(first) :]
-        names = dice.words(dice.count(3, MOST_TASKS), "t1", "t2", "t3", "t4")
-        self.tasks: list[Act] = [partial(self.submits, task=name, data=dice.data(b"job")) for name in names]
-        self.starts = list(starts)
-        dice.shuffle(starts)
-        mortals = [client for client in self.clients[: len(first)] if self.roles[client] in trouble.mortal]
-        victims = dice.sample(mortals, dice.count(0, min(2, len(mortals))))
-        crashes = [partial(_crashes, client=client) for client in victims]
-        self.mix(dice, [*starts, *crashes, *self.spares], self.tasks)
-        if dice.random() < 0.5:  # all tasks at once, so that workers finish at the same time
-            self.given, self.acts = list(self.tasks), [act for act in self.acts if act not in self.tasks]
+        first = [MASTER] * min(2, self.trouble.masters) + [WORKER] * min(2, self.trouble.workers)
+        starts = self.cast([*first, *self.trouble.mortal])
+        self.starts, self.spares = starts[: len(first)], starts[len(first) :]
+        self.tasks: list[Act] = [partial(self.submits, task=f"t{at + 1}", data=b"job") for at in range(MOST_TASKS)]
+        self.acts = [*self.starts, *self.tasks[:3]]
 
     def cast(self, roles: Sequence[str]) -> list[Act]:
         """Give the clients these roles. Returns the acts that start them."""
@@ -65,10 +55,6 @@ def start_clause(client: str, role: str) -> str:
     return tr("the master {client} starts" if role == MASTER else "the worker {client} starts", client=client)
 
 
-def _crashes(run: Run, client: str) -> bool:
-    return client in run.latest and run.take(Step.CRASH, client)
-
-
 class Costs(Case):
     """Three masters and four workers. Tasks come, each when all is calm, and then the master crashes."""
 
@@ -77,8 +63,8 @@ class Costs(Case):
         super().__init__(Trouble(), Dice(0, 0))
 
     def draw(self, dice: Dice) -> None:
-        tasks: list[Act] = [partial(self.submits, task=f"t{at + 1}", data=b"job") for at in range(self.count)]
-        starts = self.cast([MASTER] * 3 + [WORKER] * 4)
+        super().draw(dice)
+        starts, tasks = self.cast([MASTER] * 3 + [WORKER] * 4), self.tasks[: self.count]
         self.acts = [*starts, *(partial(self._measured, act=act) for act in (*tasks, self._master_crashes))]
 
     def _measured(self, run: Run, act: Act) -> bool:

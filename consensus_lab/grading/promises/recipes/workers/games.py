@@ -2,32 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import re
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
-from itertools import product
+from itertools import product, takewhile
 
 from consensus_lab.grading.projects.runs import seed_offset
-from consensus_lab.grading.promises.recipes.adversary import always_lost, by_chance, first_lost
+from consensus_lab.grading.promises.recipes.adversary import always_lost, first_lost
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
-from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice
+from consensus_lab.grading.promises.recipes.promise import Act, Dice
 from consensus_lab.grading.promises.recipes.report import refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run, Step
+from consensus_lab.grading.promises.recipes.run import READS, WRITES, Step
 from consensus_lab.grading.promises.recipes.workers.cases import Case, Costs, Trouble
-from consensus_lab.grading.promises.recipes.workers.host import ECHO, MASTER
-from consensus_lab.grading.promises.recipes.workers.promises import is_working
+from consensus_lab.grading.promises.recipes.workers.host import ECHO, MASTER, RESULTS, WORKER
+from consensus_lab.grading.promises.recipes.workers.promises import LEDGERS, is_working, outside_do, running
 from consensus_lab.grading.promises.recipes.workers.retelling import retold
 
 MOST_POINTS = 60
 """Of a longer run only the writes and some other points get a fault, so that a talkative program is graded in time."""
-IN_A_ROW = 12
-ODD_TASKS = {"t1": ECHO, "t10": ECHO + b" \xff\0:,|/\n", " a:b,c;d|e=f@g#h_i-j.k+l~'\"\\ ": b"job", "t": b""}
-"""Names, data and results that are empty, begin alike, or contain whatever a program may use as a separator."""
-STATUS_WORDS = ("idle", "IDLE", "free", "FREE", "ready", "busy", "done", "none", "None", "null", "0", "-")
+IN_A_ROW, SESSIONS, STORM_MOVES = 12, 22, 190
+ODD_TASKS = {"t1": ECHO, "t10": ECHO + b" \xff\0:,|/\n", "t": b"", "T": ECHO + b"long" * 20_000, "1": b"1", "01": b"0"}
+ODD_TASKS |= {" a:b,c;d|e=f@g#h_i-j.k+l~'\"\\ ": b"job", ".é任务%s{0}[*(": b" ", "_" + "x" * 300: b"job"}
+"""Names, data and results that are empty, long or alike, or contain whatever a program may use as a separator."""
+STATUS_WORDS = ("idle", "IDLE", "free", "FREE", "ready", "busy", "done", "none", "None", "null", "0", "-", "stop")
 """Valid names of tasks, which a program may also use to say that a worker has none."""
 
 
 def withstands(program: type, trouble: Trouble, runs: int) -> None:
-    """Judge a student's class under this trouble, with so many random `runs`. Raises Refuted and NotWritten."""
+    """Judge a student's class under this trouble, with more chance for more `runs`. Raises Refuted and NotWritten."""
     __tracebackhide__ = True
     _wins(program, _games(program, trouble, runs))
 
@@ -46,68 +49,77 @@ def _wins(program: type, games: Iterator[Game]) -> None:
 
 
 def _games(program: type, trouble: Trouble, runs: int) -> Iterator[Game]:
-    game = partial(Game, program, case := Case(trouble, Dice(0, 0, ODDITIES)))
-    yield game().play((), [*case.starts, *case.tasks])
-    yield game().play(case.tasks, case.starts)
-    odd: list[Act] = [partial(case.submits, task=name, data=data) for name, data in ODD_TASKS.items()]
-    for acts in ([*case.starts, *case.tasks], [*case.tasks, *case.starts], [*case.starts, *odd]):
-        yield _with_slow_work(game(), acts)
-    for word in STATUS_WORDS if trouble == Trouble() else ():
-        yield game().play((), [*case.starts, partial(case.submits, task=word, data=b"job")])
+    game = partial(Game, program, case := Case(trouble, Dice(0, 0)))
+    for acts in (case.acts, [*case.tasks[:3], *case.starts]):
+        yield from (game().play((), acts), _slowly(game(), acts).play(()))
     yield from _each_fault(program, case) if trouble.losses else ()
     if trouble.losses and not trouble.mortal:
         yield from (always_lost(game(), requests) for requests in (WRITES, READS))
-    yield from by_chance(program, partial(Case, trouble), trouble.losses, runs, seed_offset())
     yield from (_comings_and_goings if trouble.mortal else _each_write_thwarted)(program, case)
+    storm = _Storm(program, trouble, seed_offset())
+    yield from (storm.play() for _ in range(runs * (2 + trouble.losses + bool(trouble.mortal)) // 7))
+    odd: list[Act] = [partial(case.submits, task=name, data=data) for name, data in ODD_TASKS.items()]
+    ends = [ClientMove(Step.EXPIRE, client) for client in case.clients[: len(case.starts)]]
+    for pair in (odd[:2], *(odd[at : at + 2][::-1] for at in range(0, len(odd), 2))):  # like names, both under way
+        yield _slowly(game(), [*case.starts, *pair, *ends]).play(())
+    yield from _extremes(program, case) if trouble == Trouble() else ()
+
+
+def _extremes(program: type, case: Case) -> Iterator[Game]:
+    """The program's own words come as names, data and results. Then very many tasks come at once."""
+    trees = Game(program, case).play((), [*case.starts, case.tasks[0]]).run.calls[0].trees
+    written = "/".join(f"{path}/{node.data.decode('latin-1')}" for tree in trees for path, node in tree.items())
+    words = [word for word in dict.fromkeys(re.findall(r"[ -.0-~]+", written)) if word not in (".", "..")]
+    for word in dict.fromkeys([*STATUS_WORDS, *words[:MOST_POINTS]]):
+        own = {word: ECHO + word.encode(), "t1": word.encode()}
+        yield Game(program, case).play([partial(case.submits, task=name, data=own[name]) for name in own], case.starts)
+    case.most_in_a_row = 2_000  # a right master may send many requests for each task before the first result comes
+    game = Game(program, case).play(case.starts).make(case.tasks)
+    game.calm(may_go=lambda _: len(game.moves) < 4_000)  # and it may read all waiting tasks after each event
+    yield game
 
 
 def _comings_and_goings(program: type, case: Case) -> Iterator[Game]:
-    """What a process knows gets stale: it regains its role in a later session, or a worker crashes while it reads."""
-    acts, victims = list(case.starts), [each for each in case.clients if case.roles[each] == case.trouble.mortal[-1]]
-    for at, victim in enumerate(victims[:2] * 4, 1):
-        acts += [partial(case.submits, task=f"t{at}", data=b"job"), partial(Run.take, step=Step.EXPIRE, client=victim)]
-    yield _with_slow_work(Game(program, case), acts)
-    yield Game(program, case).play((), acts)  # a worker that stays in `do` never gets a second session to lose
-    unnoticed = _with_slow_work(Game(program, case), case.starts)
-    for victim in victims:  # all come back under new names before the master looks again
-        unnoticed.make([ClientMove(Step.EXPIRE, victim)]).calm("c1")
-    yield unnoticed.play((), case.tasks)
-    moves = _with_slow_work(Game(program, case), [*case.starts, *case.spares, case.tasks[0]]).moves
-    for (victim, slow), steps in product([("c1", "c2"), ("c2", "c1")] * ("c1" in victims), range(IN_A_ROW)):
-        _calm_but_for_work(game := Game(program, case).make([*moves, case.tasks[1]]))
-        game.make([ClientMove(Step.CRASH, victim), case.tasks[2], *[ClientMove(Step.GO_ON, slow)] * steps])
-        game.calm(slow)  # one of three masters is gone, and the first that remains stalls while all others go on
-        yield game.play(())
-    places = [at for at, move in enumerate(moves) if move == (Step.GO_ON, "c1") and case.tasks[0] in moves[:at]]
-    for place, victim in product(places[:MOST_POINTS], () if "c1" in victims else victims):
-        yield _with_slow_work(Game(program, case).make(moves[:place]), [ClientMove(Step.CRASH, victim)])
+    """Sessions expire in turn. Then a master stalls at each step of its reaction to a task, a crash or its own start,
+    while a victim crashes or, without one, all work is finished.
+    """
+    game, crash = _slowly(Game(program, case), [*case.starts, case.tasks[0]]), partial(ClientMove, Step.CRASH)
+    for victim in [each for each in case.clients if case.roles[each] == case.trouble.mortal[-1]][:2] * SESSIONS:
+        _slowly(game, [ClientMove(Step.EXPIRE, victim), ClientMove(Step.GO_ON, victim)])  # which ends its `do`
+    yield game.play((), case.tasks[1:2])
+    races: list[tuple[ClientMove | Act, str, list[str]]] = [(case.tasks[1], "c1", ["", "c2", "c3", "c4"])]
+    if MASTER in case.trouble.mortal:
+        races = [(case.spares[1], "c6", ["c1", "c2"]), (crash("c1"), "c2", ["", "c3"])]
+    for cause, slow, victim in ((cause, slow, victim) for cause, slow, victims in races for victim in victims):
+        for steps in range(IN_A_ROW):
+            game = _slowly(Game(program, case), [*case.starts, case.spares[0], case.tasks[0]])
+            has_more = slow in game.make([cause, *[ClientMove(Step.GO_ON, slow)] * steps]).run.busy()
+            _slowly(game, [crash(victim)], slow) if victim else game.calm(slow)
+            yield _slowly(game, [case.tasks[1], crash("c1"), case.tasks[2]] if cause in case.spares else ()).play(())
+            if not has_more:
+                break
 
 
 def _each_write_thwarted(program: type, case: Case) -> Iterator[Game]:
-    """Each write of a calm run is lost many times in a row. Without losses, a whole task overtakes it each time."""
+    """Each write of a calm run is overtaken by a whole task, and then many times more, or else lost many times."""
     calm, loses = Game(program, case).play((), acts := [*case.starts, case.tasks[0]]), case.trouble.losses
     for place, move in enumerate(calm.moves):
         if place in calm.writes and isinstance(move, ClientMove) and (loses or acts[-1] in calm.moves[:place]):
             game, victim, turn = Game(program, case).make(calm.moves[:place]), move.client, 1
             kind = type(game.run.next_request(victim))
-            while game.error is None and turn <= IN_A_ROW and victim in game.run.busy():
+            while game.error is None and turn <= IN_A_ROW + loses and victim in game.run.busy():
                 if isinstance(game.run.next_request(victim), kind):
-                    task = partial(case.submits, task=f"t{(turn := turn + 1)}", data=b"job")
-                    game.make([ClientMove(Step.LOSE_REQUEST, victim) if loses else task]).calm(victim)
+                    task, turn = case.tasks[turn], turn + 1
+                    game.make([ClientMove(Step.LOSE_REQUEST, victim) if loses and turn > 2 else task]).calm(victim)
                 game.move(move)
             yield game.play((), acts)
 
 
-def _with_slow_work(game: Game, acts: Iterable[ClientMove | Act]) -> Game:
-    """No `do` returns before all acts have happened, and all else is calm. Then they return at the same time."""
-    for act in acts:
-        _calm_but_for_work(game.make([act]))
-    return game.play(())
-
-
-def _calm_but_for_work(game: Game, without: str = "") -> None:
-    """As `Game.calm`, but a worker that is in `do` stays there."""
-    game.calm(without, lambda client: not is_working(game.run.latest[client]))
+def _slowly(game: Game, acts: Iterable[ClientMove | Act] = (), without: str = "") -> Game:
+    """Before and after each act all becomes calm, but a worker that is in `do` stays there."""
+    for moves in ([], *([act] for act in acts)):
+        game.make(moves).calm(without, lambda client: client in outside_do(game.run))
+    return game
 
 
 def _each_fault(program: type, case: Case) -> Iterator[Game]:
@@ -119,18 +131,92 @@ def _each_fault(program: type, case: Case) -> Iterator[Game]:
     first, second, third = case.tasks[:3]
     calm = Game(program, case).play((), [*case.starts, first])
     mortal = case.trouble.mortal[-1:]  # the roles before it had their turn in an earlier stage
-    steps = (Step.CRASH, Step.EXPIRE) if mortal else (Step.LOSE_ANSWER, Step.LOSE_REQUEST)
+    steps = (Step.EXPIRE, Step.CRASH) if mortal else (Step.LOSE_ANSWER, Step.LOSE_REQUEST)
     points = [(place, move.client) for place, move in enumerate(calm.moves) if isinstance(move, ClientMove)]
     points += [(len(calm.moves), client) for client in calm.run.latest]
     points = [(place, client) for place, client in points if not mortal or case.roles[client] in mortal]
-    go_on = _calm_but_for_work if mortal == (MASTER,) else Game.calm
+    go_on: Callable[..., object] = _slowly if mortal == (MASTER,) else Game.calm
     every = 1 + len(points) // MOST_POINTS
     for place, victim in (each for at, each in enumerate(points) if at % every == 0 or each[0] in calm.writes):
-        for step in steps if mortal or place in calm.writes else steps[:1]:
+        for step in steps if place in calm.writes or (mortal and place == len(calm.moves)) else steps[:1]:
             before = calm.moves[:place]
+            if not mortal and first in before:  # also without a later task, which would wake a process that is stuck
+                yield Game(program, case).play([*before, ClientMove(step, victim)])
             game = Game(program, case).make([*before, ClientMove(step, victim)])
-            for act in (each for each in (*case.starts, first, second) if each not in before):
-                go_on(game, victim)
+            returns = mortal == (MASTER,) and step is Step.EXPIRE  # to its office, with all that it remembers
+            tasks = [first] if returns and place in calm.writes else [first, second]  # its old write may still succeed
+            for act in (each for each in (*case.starts, *tasks) if each not in before):
+                go_on(game, without=victim)
                 game.move(act)
-            go_on(game, victim)
+            go_on(game, without=victim)
+            if returns and first in before:
+                _slowly(game, [ClientMove(Step.CRASH, "c2" if victim == "c1" else "c1")])
             yield game.play((), [third])
+
+
+class _Storm:
+    """Random games. Faults at a fixed rate would hardly ever hit the code that recovers from a fault, so the chance of
+    a strike falls with the visits to a line of the program. The process may then suffer a fault, and stalls during an
+    event. Each line gets all pairs of the two in turn. An event that is named after a role ends such a session.
+    """
+
+    def __init__(self, program: type, trouble: Trouble, seed: int) -> None:
+        self.program, self.trouble, self.dice = program, trouble, Dice(seed, 1)
+        self.case, self.most = Case(trouble, self.dice), Counter({MASTER: trouble.masters, WORKER: trouble.workers})
+        self.starts = self.case.cast(sorted([*self.most.elements(), *trouble.mortal]))
+        self.events = ["task", "return", "start", *trouble.mortal]
+        self.visits: Counter[Hashable] = Counter()
+        self.untried: dict[Hashable, list[tuple[Step | None, str]]] = {}
+
+    def play(self) -> Game:
+        game = Game(self.program, self.case)
+        for event in ("start", "start", "task") * self.dice.choice((0, 2, 3, 3)):
+            self._happen(game, event)
+        for _ in takewhile(lambda _: game.error is None and len(game.moves) < STORM_MOVES, range(STORM_MOVES)):
+            for _ in range(self.dice.choice((1, 1, 2, 3))):
+                self._happen(game, self.dice.choice([*self.events, "task", "start", "loss"]))
+            self._settle(game, ())
+        game.make(self.case.tasks[-self.trouble.workers :])  # they show whether any worker is forgotten
+        self._settle(game, ())
+        return game.play(())
+
+    def _settle(self, game: Game, stalled: tuple[str, ...]) -> None:
+        """All but the stalled go on until they wait or are in `do`. Strikes may nest, but get rarer with the depth."""
+        run, dice, client, switching = game.run, self.dice, "", self.dice.choice((0.1, 1))
+        while game.error is None and (busy := [each for each in outside_do(run) if each not in stalled]):
+            client = dice.choice(busy) if client not in busy or dice.random() < switching else client
+            request, role = run.next_request(client), self.case.roles[client]
+            self.visits[line := (role, run.lines(client), type(request))] += 1
+            chance = min(0.7, (2 if isinstance(request, WRITES) else 1) / self.visits[line] ** 0.5) / 3 ** len(stalled)
+            chance /= 3 if role == WORKER and MASTER in self.trouble.mortal else 1  # workers had their own stage
+            if request is None or len(game.moves) > STORM_MOVES or dice.random() > chance:
+                game.move(ClientMove(Step.GO_ON, client))
+                continue
+            if not self.untried.get(line):
+                faults = [None, *[Step.LOSE_ANSWER, Step.LOSE_REQUEST] * self.trouble.losses]
+                faults += [None, Step.EXPIRE] if role in self.trouble.mortal else [None]
+                self.untried[line] = dice.sample(pairs := list(product(faults, self.events)), len(pairs))
+            fault, event = self.untried[line].pop()
+            game.make([ClientMove(fault, client)] if fault else [])
+            for each in ("", event, *dice.choices(self.events, k=dice.choice((0, 0, 1, 3)))):
+                self._happen(game, each, client)
+                self._settle(game, (*stalled, client))
+
+    def _happen(self, game: Game, event: str, spared: str = "") -> None:
+        """If the event is not possible now, a `do` returns in its place. The empty event does nothing."""
+        run, dice, tasks = game.run, self.dice, len(LEDGERS[game.run].tasks)
+        others = [call for call in run.latest.values() if call.client != spared]
+        unborn = {each: role for each, role in self.case.roles.items() if each not in (*run.latest, *run.crashed)}
+        moves: list[ClientMove | Act] = []
+        if event == "start":
+            wanted = [each for each, role in unborn.items() if len(running(run, role)) < self.most[role]]
+            moves += [self.starts[self.case.clients.index(each)] for each in wanted]
+        elif event == "loss" and self.trouble.losses:
+            moves += [ClientMove(Step.LOSE_REQUEST, call.client) for call in others]
+        elif event in self.trouble.mortal:
+            step = Step.CRASH if event in unborn.values() and dice.random() < 0.4 else Step.EXPIRE
+            moves += [ClientMove(step, call.client) for call in others if call.method == event]
+        elif event == "task" and tasks - len(run.tree.children(RESULTS)) <= len(running(run, WORKER)):
+            moves.append(partial(self.case.submits, task=f"{dice.choice('tsu')}{tasks + 1}", data=b"job%d" % tasks))
+        if event and (moves := moves or [ClientMove(Step.GO_ON, call.client) for call in others if is_working(call)]):
+            game.move(dice.choice(moves))

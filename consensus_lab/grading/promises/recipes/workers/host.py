@@ -52,7 +52,7 @@ class Host(Caller):
     async def master(self, program: Any) -> None:
         def choose(task: str, workers: Iterable[str]) -> str:
             offered = tuple(workers)
-            worker = chosen(offered, len(self.notes))
+            worker = chosen(offered, len(self.notes) + int(process_of(self.zk.me)[1:]) - 1)  # masters disagree
             self.notes.append(Chose(task, offered, worker))
             return worker
 

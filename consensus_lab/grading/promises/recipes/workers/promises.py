@@ -10,18 +10,8 @@ from weakref import WeakKeyDictionary
 
 from consensus_lab.grading.promises.recipes.promise import Broken, Promise, brief
 from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Tree
-from consensus_lab.grading.promises.recipes.workers.host import (
-    COUNT,
-    MASTER,
-    RESULTS,
-    TASKS,
-    WORKER,
-    Began,
-    Chose,
-    Finished,
-    Host,
-    process_of,
-)
+from consensus_lab.grading.promises.recipes.workers import host
+from consensus_lab.grading.promises.recipes.workers.host import COUNT, MASTER, RESULTS, WORKER, Began, Chose, Finished
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.messages import Create
 
@@ -40,6 +30,7 @@ class Task:
 
     data: bytes
     chosen: list[str] = field(default_factory=list)  # the processes that `choose` has returned for it
+    misnamed: list[str] = field(default_factory=list)  # those of them that it returned under an outdated name
     begun: list[Session] = field(default_factory=list)
     results: list[bytes] = field(default_factory=list)  # that `do` has returned
 
@@ -50,7 +41,12 @@ class Ledger:
 
     tasks: dict[str, Task] = field(default_factory=dict)
     master: Session | None = None  # of the latest `choose`
-    calm: dict[Session, int] = field(default_factory=dict)  # the losses of a client when this session was first seen
+    calm: dict[Session, int] = field(
+        default_factory=dict
+    )  # the losses of a client when all last rested in this session
+    losses: int = 0  # the `calm` of the master at its latest `choose`
+    names: set[str] = field(default_factory=set)  # each `zk.me` so far
+    outdated: set[str] = field(default_factory=set)  # the names that had been replaced when all last rested
     requests: dict[str, int] = field(default_factory=dict)  # of each client, when the costs began to count
     notes: list[tuple[int, str, Chose | Began | Finished]] = field(default_factory=list)  # after so much of the log
 
@@ -60,9 +56,14 @@ def is_working(call: Call) -> bool:
     return bool(call.notes) and isinstance(call.notes[-1], Began)
 
 
+def outside_do(run: Run) -> list[str]:
+    """The processes that can go on while no `do` returns. One in `do` may still have to reconnect."""
+    return [each for each in run.busy() if run.requests[each] or not is_working(run.latest[each])]
+
+
 def running(run: Run, role: str) -> list[Call]:
     """The masters or the workers that have started and not crashed."""
-    return [call for call in run.latest.values() if call.method == role]
+    return [call for call in run.latest.values() if call.method == role and not call.ended]
 
 
 def wrong_count(data: bytes | None, before: int, results: int) -> str:
@@ -106,12 +107,12 @@ def uncounted(count: int, results: int) -> str:
 class DoesEachTask(Promise):
     """The promises of the handout. A subclass draws the cases."""
 
-    usual_path = TASKS
-    caller = Host
+    usual_path, output = host.TASKS, RESULTS
+    caller = host.Host
     most_in_a_row = 600
 
     def begin(self, run: Run) -> None:
-        self.create(run, TASKS)
+        self.create(run, host.TASKS)
         run.write("", Create(RESULTS))
         self.create(run, COUNT, b"0")
         LEDGERS[run] = Ledger()
@@ -121,7 +122,7 @@ class DoesEachTask(Promise):
         if task in LEDGERS[run].tasks:
             return False
         LEDGERS[run].tasks[task] = Task(data)
-        return run.write(tr("the task {task} comes", task=task), Create(f"{TASKS}/{task}", data=data))
+        return run.write(tr("the task {task} comes", task=task), Create(f"{host.TASKS}/{task}", data=data))
 
     # -- writes ------------------------------------------------------------------------------------------------------
 
@@ -145,6 +146,7 @@ class DoesEachTask(Promise):
     def goes_on(self, run: Run, call: Call) -> None:
         ledger, session = LEDGERS[run], Session(call.client, run.session(call.client))
         ledger.calm.setdefault(session, call.losses)
+        ledger.names.add(run.clients[call.client].me)
         for note in call.notes[len(call.seen) :]:
             call.seen.append(note)
             ledger.notes.append((len(run.log), call.client, note))
@@ -159,7 +161,9 @@ class DoesEachTask(Promise):
                 ledger.tasks[note.task].results.append(note.result)
             else:
                 _judge_beginning(run, session, note)
-        if all(len(each.seen) == len(each.notes) for each in run.latest.values()):
+        if call is next(reversed(run.latest.values())) and not outside_do(run):  # all rest, and have heard all news
+            ledger.outdated = ledger.names - {client.me for client in run.clients.values()}
+            ledger.calm = {Session(client, run.session(client)): each.losses for client, each in run.latest.items()}
             _judge_idleness(run)
 
     def returned(self, run: Run, call: Call) -> None:
@@ -194,20 +198,21 @@ def _judge_choice(run: Run, session: Session, note: Chose) -> None:
     """A master that has lost its connection may step down, so only an undisturbed one is sure to be in office."""
     ledger = LEDGERS[run]
     workers = [call.client for call in run.calls if call.method == WORKER]
-    if not note.offered or any(process_of(name) not in workers for name in note.offered):
+    if not note.offered or any(host.process_of(name) not in workers for name in note.offered):
         odd = "{client} called choose with the workers {names}. Give it one name or more, each the zk.me of a worker."
         raise Broken(tr(odd, client=session.client, names=brief(list(note.offered))))
-    ledger.tasks[note.task].chosen.append(process_of(note.worker))
+    ledger.tasks[note.task].chosen.append(host.process_of(note.worker))
+    ledger.tasks[note.task].misnamed += [host.process_of(note.worker)] if note.worker in ledger.outdated else []
     if not session.number:  # it cannot know yet
         return
     last = ledger.master
-    if last and last != session and last.lives(run) and run.latest[last.client].losses == ledger.calm[last]:
+    if last and last != session and last.lives(run) and run.latest[last.client].losses == ledger.losses:
         two = (
             "ONE MASTER: {client} called choose, but {master} is the master, and has lost neither its session nor its "
             "connection."
         )
         raise Broken(tr(two, client=session.client, master=last.client))
-    ledger.master = session
+    ledger.master, ledger.losses = session, ledger.calm[session]
 
 
 def _judge_beginning(run: Run, session: Session, note: Began) -> None:
@@ -217,6 +222,9 @@ def _judge_beginning(run: Run, session: Session, note: Began) -> None:
         raise Broken(tr(other, client=session.client, data=brief(note.data), task=note.task, right=brief(task.data)))
     if session.client not in task.chosen:
         raise Broken(not_chosen(session.client, note.task))
+    if task.chosen.count(session.client) == task.misnamed.count(session.client):
+        old = "CHOSEN: {client} has begun {task}, but choose was given its old zk.me. A new session has a new name."
+        raise Broken(tr(old, client=session.client, task=note.task))
     if not session.number:  # it cannot know yet
         return
     for earlier in (each for each in task.begun if each.lives(run)):
@@ -230,11 +238,10 @@ def _judge_beginning(run: Run, session: Session, note: Began) -> None:
 
 def _judge_idleness(run: Run) -> None:
     """When nothing goes on but calls of `do`, no task may wait beside a free worker."""
-    if not (busy := run.busy()) or any(run.requests[each] or not is_working(run.latest[each]) for each in busy):
-        return
+    doing = {call.notes[-1].task for call in run.latest.values() if is_working(call)}
     free = [call.client for call in running(run, WORKER) if not is_working(call)]
-    for name, task in LEDGERS[run].tasks.items() if free and running(run, MASTER) else ():
-        if f"{RESULTS}/{name}" not in run.tree and not any(each.lives(run) for each in task.begun):
+    for name, task in LEDGERS[run].tasks.items() if doing and free and running(run, MASTER) else ():
+        if f"{RESULTS}/{name}" not in run.tree and not (name in doing and any(each.lives(run) for each in task.begun)):
             idle = (
                 "SIDE BY SIDE: {task} waits and {client} is free, but nothing happens until another worker's do "
                 "returns. That may take hours."
