@@ -198,6 +198,7 @@ class Grading:
             borrowed_in_hidden=tuple(name for name in present if any(name in events.borrowed for events in hidden)),
             suspicious=tuple(dict.fromkeys(marks)),
             version=self._version,
+            typed="" if self.options.own or self.options.for_credit else self.book.typed,
         )
 
 

@@ -73,6 +73,7 @@ class Report:
     suspicious: tuple[str, ...] = ()
     version: str = ""  # of the files of a project, when grading began
     warnings: tuple[str, ...] = ()  # why the same file may get other marks on another machine
+    typed: str = field(default="", compare=False)  # the file as a command names it, if it is on the reader's machine
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -128,6 +129,13 @@ class Report:
         return tuple(n for n, results in self.exercises.items() if all(r.status == "pass" for r in results))
 
     @property
+    def again(self) -> dict[str, str]:
+        """By exercise: the command that repeats its failure."""
+        failed = (each for each in self.results if each.status == "fail" and each.written and not each.hidden)
+        numbers = {each.exercise: each.number.partition(".")[0] for each in failed if each.message != tr(LENT)}
+        return {name: f"consensus-lab grade {self.typed} {at} --again" for name, at in numbers.items() if self.typed}
+
+    @property
     def judged(self) -> dict[str, dict[str, int]]:
         """What each exercise was put through, if it has passed by the student's own rule."""
         own = (name for name in self.passed if name not in self.borrowed)
@@ -174,6 +182,7 @@ def own(report: Report) -> str:
             "max_score": report.max_score,
             "rubric": report.rubric(),
             "tests": [asdict(result) for result in report.results],
+            "again": report.again,
             "errors": list(report.errors),
             "borrowed": list(dict.fromkeys((*report.borrowed, *report.borrowed_in_hidden))),
             "suspicious": list(report.suspicious),

@@ -1,5 +1,6 @@
 """Plain pytest gives a folder the points and the exit code of `grade`, whatever its copy of the tests says."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -10,6 +11,7 @@ import pytest
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
+from consensus_lab.grading.reports import own
 from consensus_lab.grading.same_marks.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON, STOPPED
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
@@ -97,3 +99,10 @@ def test_an_error_in_a_helper_is_reported_at_the_helpers_line(solved: Workbook):
     solved.write(f"{solved.text}\nimport helper\n{rule}")
     messages = [result.message for result in grade(solved, only="SendingCaller").results]
     assert all("helper.py, line 2" in message for message in messages), messages
+
+
+def test_pytest_and_the_json_report_name_the_command_that_repeats_a_failure(solved: Workbook):
+    solved.write(solved.text.replace("ctx.send(", "print("))
+    assert "consensus-lab grade . 1 --again" in plain(solved.exercise.parent, "-k", "SendingCaller")[1]
+    report = json.loads(own(grade(solved, only="SendingCaller", briefly=True)))
+    assert report["again"] == {"SendingCaller": f"consensus-lab grade {solved.typed} 1 --again"}

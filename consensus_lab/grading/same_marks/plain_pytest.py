@@ -192,6 +192,8 @@ class PlainRun:
             required = [entry for entry in entries if not entry["extra"]] or entries
             got, of = sum(earned.get(each["id"], 0.0) for each in required), sum(each["points"] for each in required)
             terminalreporter.write_line(tr("{earned:>4g} of {worth:<4g} in all", earned=got, worth=of))
+        if again := [f"  {each}" for report in self._reports.values() if report for each in report.again.values()]:
+            self._notes += [tr("Only this case again (--debug stops where it goes wrong):"), *again]
         for sentence in dict.fromkeys([*self._ledger.left_out, *self._notes]):
             terminalreporter.write_line(sentence)
 
