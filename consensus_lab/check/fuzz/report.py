@@ -66,8 +66,10 @@ class Finding:
         left, seed = len(self.story.trace), self.seed
         if not left:
             return "" if self.claim.endswith("the next step)") else tr("This is so before the first step.")
-        if not self.story.found_by.startswith("fuzz"):
-            return tr("The run:")
+        if not self.story.found_by.startswith("fuzz"):  # a seed is named only if `fuzz --seed` repeats its run
+            if left >= self.original or self.story.found_by == "run":
+                return tr("The run:")
+            return tr("The run, shortened from {before:,} steps to {left:,}:", before=self.original, left=left)
         if left >= self.original:
             return tr("The run of seed {seed}:", seed=seed)
         sentence = "The run of seed {seed}, shortened from {before} steps to {left}:"

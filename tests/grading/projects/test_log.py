@@ -80,4 +80,6 @@ def test_two_halves_that_both_go_on_are_refuted_whatever_the_seeds(name: str, tm
     report = grade(hand_in(LOG, BUGS[name], tmp_path), only="Partitions", briefly=True)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert message.startswith("SameLog")
-    assert "The run of seed 300001," in message  # the first split, and no lucky random run
+    trace = Path(words_of(command_in(message))[1]).read_text("utf-8")
+    assert "stage seed 300001" in trace  # the first split, and no lucky random run
+    assert "The run, shortened from" in message  # without the seed, for which `fuzz --seed` plays another run
