@@ -7,10 +7,10 @@ makes SVG from the same geometry.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from consensus_lab.check.linearizability.history import Moment, Operation
+from consensus_lab.check.linearizability.history import UNKNOWN, Moment, Operation
 from consensus_lab.check.linearizability.minimise import Window
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
@@ -50,13 +50,15 @@ class Timeline:
         return max(bar.end for bar in self.bars) + 1
 
 
-def timeline(operations: Iterable[Operation], since: Moment | None = None, width: int = WIDTH) -> Timeline:
+def timeline(
+    operations: Iterable[Operation], since: Moment | None = None, width: int = WIDTH, asking: Collection[str] = ()
+) -> Timeline:
     """The geometry of a history with at least one operation. `since`: the moment of the dividing line, if there is one.
 
     If labels would make it wider than `width`, numbers replace them, and the legend explains these.
     """
     ordered = sorted(operations, key=lambda operation: operation.called)
-    labels = [label_of(operation) for operation in ordered]
+    labels = [label_of(operation, asking) for operation in ordered]
     shape = _laid_out(ordered, labels, since)
     if shape.width <= width:
         return shape
@@ -67,10 +69,22 @@ def timeline(operations: Iterable[Operation], since: Moment | None = None, width
 
 def timeline_of(window: Window, width: int = WIDTH) -> Timeline:
     """The geometry of a window, with the earlier operations on the left."""
-    return timeline((*window.before, *window.operations), window.since, width)
+    return timeline((*window.before, *window.operations), window.since, width, _asking(window))
 
 
-def label_of(operation: Operation) -> str:
+def _asking(window: Window) -> set[str]:
+    """The verbs that have a result. A user's model need not list its reads, so its answers are looked at, too."""
+    shown = (*window.before, *window.operations)
+    verbs = {each.verb for each in shown if window.model.observes(each) or each.answer not in (None, UNKNOWN)}
+    if len(window.operations) == 1 and set(possible(window)) - {render(None)}:
+        verbs.add(window.operations[0].verb)
+    return verbs
+
+
+def label_of(operation: Operation, asking: Collection[str] = ()) -> str:
+    """None is shown for the `asking` verbs: from a read it means "not found", but from a write it says nothing."""
+    if operation.answer is None and operation.verb in asking:
+        return f"{operation.call} -> {render(None)}"
     return operation.call if operation.returned is None else str(operation)
 
 
@@ -155,7 +169,8 @@ def after(window: Window) -> list[str]:
     """Which operations have no order, and which ones do not matter."""
     count, first = len(window.operations), window.operations[0]
     if count == 1:
-        this = tr("{client}'s {operation} is impossible", client=first.client, operation=first)
+        label = label_of(first, _asking(window))
+        this = tr("{client}'s {operation} is impossible", client=first.client, operation=label)
     else:
         this = tr("These {count} have no order in which each gives its answer", count=count)
     if window.free:

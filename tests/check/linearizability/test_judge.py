@@ -19,6 +19,7 @@ from consensus_lab.check.linearizability import (
 )
 from consensus_lab.check.linearizability.models import KeyValue, Lock, Queue, Register
 from consensus_lab.check.linearizability.notation import read
+from consensus_lab.check.linearizability.timeline import as_text
 
 
 def of(model: str, text: str) -> tuple[Model, History]:
@@ -228,3 +229,11 @@ def first_written(states: tuple[object, ...], operations: History) -> History:
     assert len(states) >= 1
     before = min(operation.called for operation in operations) - 2
     return () if states[0] is None else (Operation("before", "write", (states[0],), before - 1, before),)
+
+
+@pytest.mark.parametrize("call", [("get", ("x",)), ("swap", ("x", 2))])
+def test_a_drawing_shows_none_where_it_is_a_result(call):
+    history = (Operation("c1", "put", ("x", 1), 0, 1, None), Operation("c2", *call, 2, 3, None))
+    text = as_text(minimise(judge(history, KeyValue()).parts[0], KeyValue()))
+    assert f"─ {history[1].call} -> None ─" in text
+    assert "─ put(x, 1) ─" in text
