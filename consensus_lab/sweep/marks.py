@@ -68,5 +68,7 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
         lessons, is_one = [row.get("lesson") for row in own], len({author(row["student"]) for row in own}) == 1
         for row in (sure := [row for row in own if is_one and lessons.count(row.get("lesson")) == 1]):
             row.update(facts)
-        left += [] if sure else [facts | {"student": student.name}]
+        for row in (row for row in own if row not in sure):
+            row["undecided_for"] = student.name
+        left += [] if sure else [facts | {"student": student.name} | ({"submissions": len(own)} if own else {})]
     return left

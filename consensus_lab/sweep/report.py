@@ -42,10 +42,8 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     for name, file in sorted((r["student"], r["file"]) for r in sweep.tally.rows if " / " in r.get("student", "")):
         yield "  " + one_line(tr("{student} is one of several submissions: {file}", student=name, file=file))
     yield from ("  " + tr("not graded, no submission found in {path}", path=one_line(str(path))) for path in ignored)
-    for row in sweep.missing or ():
-        yield "  " + tr("no result for {student}", student=one_line(row["student"]))
-    for name in sorted(row["student"] for row in sweep.tally.rows if sweep.missing is not None and "id" not in row):
-        yield "  " + tr("{student} matches no single student of the class list", student=one_line(name))
+    if sweep.missing is not None:
+        yield from (f"  {one_line(line)}" for line in unmatched(sweep.tally.rows, sweep.missing))
     if (
         sweep.work.kind == "seeds"
         and sweep.tally.done
@@ -56,6 +54,15 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
         yield f"  not done: {one_line(', '.join(row['items']))}: {row['why']}"
     if sweep.interrupted:
         yield "  interrupted: these figures do not include unfinished checks"
+
+
+def unmatched(rows: list[Row], missing: list[Row]) -> Iterator[str]:
+    """Where the submissions and the class list do not pair up."""
+    yield from (tr("no result for {student}", student=row["student"]) for row in missing if "submissions" not in row)
+    for name in sorted({row["undecided_for"] for row in rows if "undecided_for" in row}):
+        yield tr("several graded submissions fit {student}: keep the one that counts, and grade again", student=name)
+    for name in sorted(row["student"] for row in rows if "id" not in row and "undecided_for" not in row):
+        yield tr("{student} matches no single student of the class list", student=name)
 
 
 def students(tally: Tally) -> list[Row]:

@@ -5,6 +5,7 @@ import pytest
 from consensus_lab.grading.class_list import Student, read_class_list
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.marks import identify
+from consensus_lab.sweep.report import unmatched
 
 MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'
 CANVAS = 'Student,ID,SIS User ID\n    Points Possible,,\n"Müller, José",17,007\n"Student, Test",99,\n'
@@ -67,3 +68,11 @@ def test_namesakes_are_told_apart_only_by_their_accounts():
     rows = [{"student": "Li Na (2)"}, {"student": "Li Na"}, {"student": "jm"}, {"student": "007"}]
     identify(rows, [Student("Li Na", "a", account="1"), Student("Li Na", "b", account="2"), JOSE])
     assert [row.get("id") for row in rows] == ["b", None, None, None]
+
+
+def test_two_versions_of_one_lesson_are_not_reported_as_no_result():
+    rows = [{"student": f"jm / {version}", "lesson": "03_paxos"} for version in (1, 2)]
+    assert list(unmatched(rows, identify(rows, [JOSE, Student("Ada", "4")]))) == [
+        "no result for Ada",
+        "several graded submissions fit José Müller: keep the one that counts, and grade again",
+    ]
