@@ -83,3 +83,8 @@ def test_a_new_lecture_has_notes_and_is_never_overwritten():
 def test_a_command_that_does_not_fit_is_refused(words):
     result = command("play", *words.split())
     assert (result.exit_code, "lecture" in result.output) == (2, True)
+
+
+def test_the_lecture_to_copy_needs_no_prefix():
+    assert command("new", "lecture", "copy", "--from", "zab").exit_code == 0
+    assert load_lecture("copy.lecture").parts == load_lecture("lecture/zab").parts

@@ -83,6 +83,7 @@ def at_line(path: Path, line: int) -> Iterator[None]:
 def load_lecture(name: str) -> Lecture:
     """A lecture by its name or its file. Raises BadInput."""
     known = lecture_files()
+    name = f"lecture/{name}" if f"lecture/{name}" in known else name
     if name not in known and not name.lower().endswith(SUFFIXES):
         raise BadInput(tr("there is no lecture {name}; there are {names}", name=name, names=", ".join(known)))
     path = known.get(name, Path(name))
