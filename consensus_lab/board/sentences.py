@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Any
 
 from consensus_lab.board.rounds import Round, content_of
 from consensus_lab.board.style import Style, facts_of
-from consensus_lab.kernel import CLIENT, Disconnected, Force, View
+from consensus_lab.board.waves import is_heartbeat
+from consensus_lab.kernel import CLIENT, Decide, Disconnected, Force, View
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.facts import DETAIL, RESULT, ROOM, USUAL, Arrival, Fact, called, fact, new_decisions, told
 from consensus_lab.kernel.picture import Delivery, Event, Names
@@ -48,10 +49,10 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
     arrived = [(world, step) for world, step in shown if isinstance(step.choice, Deliver | Fire | Submit)]
     arrivals = [_arrival(world, step, before, after) for world, step in arrived]
     faults = [step.choice for _, step in shown if content_of(step.choice) is None and not isinstance(step.choice, Sync)]
+    faults += _links_before(faults[0], steps[: numbers[0]]) if one.on_branch and faults else ()
     blank = [step.choice for world, step in shown if one.on_branch and _finds_nothing(step.choice, world)]
     facts = [*_of_faults(faults, blank), *(each for world, step in shown for each in _of_disk(world, step, style))]
-    said = style.say(_event(arrivals, before, after, one.kind if one.is_phase else "")) if arrivals else None
-    if said:
+    if arrivals and (said := style.say(_event(arrivals, before, after, one.kind if one.is_phase else ""))):
         facts.append(Fact("{text}", ("", "", ""), (("text", said),), RESULT))
     else:
         of_steps: list[Fact] = []
@@ -59,6 +60,7 @@ def sentence_of(one: Round, steps: Sequence[WorldStep], before: World, after: Wo
             general = _of_step(arrival, step.choice) if one.shown else ()
             of_steps += facts_of(style.wording.of_step, arrival) or general
         facts += sorted(of_steps, key=lambda each: each.weight == RESULT)
+        facts += _of_undrawn_news(steps[n] for n in one.numbers if one.on_branch and n not in numbers)
         facts += facts_of(style.wording.of_results or _decisions, before, after)
     facts += _of_old_messages(numbers if one.on_branch else (), steps, before)
     silent = [*_of_silent_senders(arrivals, before)]
@@ -120,6 +122,14 @@ def _of_step(step: Arrival, choice: Choice) -> Iterator[Fact]:
         yield step.fact("{senders} {senders:sends|send} {message} to {who}.", message=what)
     if step.refusal:
         yield step.fact("{who} {who:refuses|refuse}: {who:it|each} {why}.", why=step.refusal)
+
+
+def _of_undrawn_news(hidden: Iterable[WorldStep]) -> Iterator[Fact]:
+    """A heartbeat gets no arrow, so a node that learns a decision from one would seem to decide without a cause."""
+    for step in (step for step in hidden if any(isinstance(effect, Decide) for effect in step.asked)):
+        if isinstance(came := step.choice, Deliver) and is_heartbeat(came.message) and came.sender != came.to:
+            values = {"senders": came.sender, "who": came.to, "message": type(came.message).__name__}
+            yield fact("{senders} {senders:sends|send} {message} to {who}.", RESULT, **values)
 
 
 def _decisions(before: View, after: View) -> Iterator[Fact]:
@@ -261,6 +271,12 @@ def _short(message: Any) -> str:
 
 
 # -- faults ------------------------------------------------------------------------------------------------------------
+
+
+def _links_before(fault: Choice, past: Sequence[WorldStep]) -> Iterator[Choice]:
+    """A command that cuts or heals several links takes a round for each, and the reader sees only the last."""
+    choices = (step.choice for step in reversed(past))
+    return takewhile(lambda each: isinstance(each, Cut | Heal) and type(each) is type(fault), choices)
 
 
 def of_faults(faults: Sequence[Choice]) -> str:

@@ -35,6 +35,7 @@ from consensus_lab.protocols.multi_paxos.messages import (
     Request,
     Returned,
     Snapshot,
+    in_short,
 )
 from consensus_lab.protocols.multi_paxos.server import Server
 
@@ -289,7 +290,7 @@ def show(thing: object) -> str:
         case Ballot(number, proposer):
             return f"ballot {number}.{proposer}" if number else "no ballot"
         case Request(client, number, operation):
-            return f"{client}'s request {number}, {render(operation)}"
+            return f"{client}'s request {number}, {in_short(operation)}"
         case Accept(ballot, slot, command, _):
             return f"({ballot.number}.{ballot.proposer}, slot {slot}, {show(command)})"
     return render(thing)

@@ -26,6 +26,8 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
     yield from (*_of_clients(step), *_of_phase_1(step), *_of_phase_2(step), *_of_heartbeats(step), *refusal(step))
     if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
         yield step.fact("{who} must wait, as a lease may still be running.")
+    if isinstance(step.message, m.Accept) and step.new.applied > step.old.applied:
+        yield fact("The Accept also says that the log is chosen up to slot {slot}.", slot=step.message.committed)
 
 
 def _of_clients(step: Arrival) -> Iterator[Fact]:

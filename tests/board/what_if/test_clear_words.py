@@ -101,3 +101,20 @@ def test_a_write_to_a_store_that_is_down_is_told():
 @pytest.mark.parametrize(("count", "who"), [(3, "p1, p2 and p3"), (4, "p1, p2 and 2 others")])
 def test_the_next_timer_counts_the_nodes_that_it_does_not_name(count, who):
     assert f"at {who}, in" in scenes(free("two-phase-commit", "crash coordinator", participants=str(count)))[-1].timer
+
+
+def test_links_that_are_cut_in_a_row_are_named_together():
+    deck = free("multi-paxos", "cut s1 -> s3", "cut s2 -> s3", "heal s1 -> s3")
+    assert deck.sentence(deck.last - 1) == "Messages from s1 and s2 no longer reach s3."
+    assert deck.sentence(deck.last) == "The link from s1 to s3 works again."
+
+
+def test_followers_apply_a_slot_because_the_leader_has_told_them():
+    said = all_said(branch("multi-paxos/normal", 4, rounds=5))
+    assert "sends Commit to s2 and s3. s1, s2 and s3 apply slot 1." in said
+
+
+def test_an_alarm_names_transactions_and_commands_as_the_board_does():
+    faults = (f"{verb} n{number}" for number in (1, 2, 3) for verb in ("crash", "wipe"))
+    assert "since Txn 1.1 was delivered" in scenes(branch("zab/normal", 99, *faults, rounds=0))[-1].alarm
+    assert "request 1, x=red" in scenes(branch("multi-paxos/own-log-trusted", 99, rounds=0))[-1].alarm
