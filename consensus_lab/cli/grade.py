@@ -108,7 +108,9 @@ def command(
     book = open_workbook(lesson)
     only = book.lesson.exercise_named(exercise).name if exercise else ""
     if loop["again"] or loop["debug"] or loop["step"] is not None:
-        again(book, only or book.next.name, loop["debug"], loop["step"], every)
+        left = (each.name for each in book.lesson.exercises if each.name not in book.done)
+        failed = next((name for name in left if (book.traces / f"{name}.case").exists()), book.next.name)
+        again(book, only or failed, loop["debug"], loop["step"], every)
     counts = any(form in STRICT for form, _ in reports) if strict is None else strict
     limits: dict[str, Any] = {"only": only, "patience": timeout, "memory": memory}
     try:
@@ -145,7 +147,7 @@ def again(book: Workbook, exercise: str, debug: bool, step: int | None, every: b
         fail(str(error), ExitCode.INCONCLUSIVE)
     print_steps(played.steps, printed=played.printed, fields=True)
     for number, sentence in enumerate(played.sentences, 1):
-        say(f"   -  {sentence}")
+        say(f"{played.numbers.get(number) or '-':>4}  {sentence}")
         print_output(played.printed.get(number, ""), " " * 8)
     print_later_output(played.printed, len(played.steps or played.sentences), every)
     for line in ("", *played.verdict.sentence.splitlines()):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -10,9 +12,11 @@ import click
 from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import ScenarioName
 from consensus_lab.cli.report import print_later_output, print_result, print_steps
+from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import Record, read
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.debugging import debugged
 from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace
@@ -56,6 +60,8 @@ def command(trace: str, quiet: bool, debug: bool, step: int | None, every: bool)
     if record.failed.claim:
         verdict = verdict_on(replayed)
         click.echo(f"\n{verdict.sentence}", err=bool(verdict.code))
+        if verdict.code is ExitCode.INCONCLUSIVE and (words := grading_of(Path(trace), not replayed.diverged)):
+            click.echo(f"  consensus-lab grade {words}", err=True)
         sys.exit(verdict.code)
     if failure:
         fail(failure)
@@ -65,6 +71,15 @@ def command(trace: str, quiet: bool, debug: bool, step: int | None, every: bool)
         fail(f"{trace}, {replayed.change}")
     if end.violations():
         fail(f"an invariant is violated at the end: {'; '.join(map(str, end.violations()))}")
+
+
+def grading_of(trace: Path, is_possible: bool) -> str:
+    """The arguments of `grade` that judge this trace, if the grader has left it beside its exercise's failing case."""
+    name = trace.name.partition("-")[0]
+    with suppress(OSError, ValueError, TypeError):
+        _, file, _, message, *_ = json.loads(trace.with_name(f"{name}.case").read_bytes().partition(b"\n")[0])
+        return f"{shell_word(file)} {shell_word(name)}" + " --again" * (is_possible and trace.name in message)
+    return ""
 
 
 def captions_of(replayed: Replayed) -> dict[int, list[str]]:

@@ -6,8 +6,9 @@ import sys
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
+from contextvars import ContextVar
 from types import FrameType
-from typing import Any, TextIO, TypeVar
+from typing import Any, NamedTuple, TextIO, TypeVar
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import time_limit
@@ -15,6 +16,15 @@ from consensus_lab.sim import World
 from consensus_lab.sim.printing import Printed, node_of
 
 T = TypeVar("T")
+MOST_EARLIER = 6
+own_steps: ContextVar[Callable[[], tuple[int, str] | None]] = ContextVar("own_steps", default=lambda: None)
+"""A case that runs one node without a `World` gives the number and text of its step here. It ends where it fails."""
+
+
+class Call(NamedTuple):
+    node: str
+    step: int
+    rule: str
 
 
 @contextmanager
@@ -51,25 +61,42 @@ def debugged(
     That a call is the last shows only afterwards. So the run is first played unnoticed, and its calls are counted.
     """
     terminal = sys.stdout
+    own_steps.set(lambda: None)
     time_limit.in_debugger = "pydevd" in sys.modules
     try:
         with breakpoints(lambda frame: _stop(frame, terminal)):
             if is_own is None:
                 return play()
-            calls: list[tuple[str, int]] = []
+            calls: list[Call] = []
+
+            def count(frame: FrameType) -> None:
+                calls.append(Call(node_of(frame), _step_of(frame)[0], frame.f_code.co_name))
+
             with unnoticed():
-                run = _watched(play, is_own, lambda frame: calls.append((node_of(frame), _step_of(frame)[0])))
-                node, end = (waiting(run), end) if step is None else ("", step)
-            fitting = [(bool(me), me == node, at) for at, (me, now) in enumerate(calls) if end is None or now <= end]
+                run = _watched(play, is_own, count)
+                node, end = (waiting(run), None if own_steps.get()() else end) if step is None else ("", step)
+            fitting = [(bool(c.node), c.node == node, at) for at, c in enumerate(calls) if end is None or c.step <= end]
             if not fitting:
                 print(tr("Your code is not called up to there, so the debugger has no place to stop."))
                 return play()
-            if step is not None and calls[max(fitting)[-1]][1] not in (0, step):
-                print(tr("Your code does not run in step {step}, so the debugger stops earlier.", step=step))
-            left = iter(range(max(fitting)[-1], 0, -1))  # an invariant's call counts only if no rule has one
+            place = max(fitting)[-1]  # an invariant's call counts only if no rule has one
+            _explain(calls, calls[place], step)
+            left = iter(range(place, 0, -1))
             return _watched(play, is_own, lambda frame: None if next(left, 0) else _stop(frame, terminal, True))
     finally:
         time_limit.in_debugger, Printed.echo = False, None
+
+
+def _explain(calls: list[Call], stop: Call, wanted: int | None) -> None:
+    """The last rule is often innocent, so name those before it. Say so if the stop is not where it was `wanted`."""
+    earlier = {c.step: c.rule for c in reversed(calls) if c.node and c.node == stop.node and 0 < c.step < stop.step}
+    if wanted is None and earlier:
+        steps = ", ".join(f"{step} ({earlier[step]})" for step in sorted(earlier)[-MOST_EARLIER:])
+        print(tr("To stop earlier at {node}, give --step one of these: {steps}", node=stop.node, steps=steps))
+    elif wanted and not any(call.step for call in calls):
+        print(tr("This case has no step numbers, so the debugger stops where your code runs last."))
+    elif wanted and wanted != stop.step:
+        print(tr("Your code does not run in step {step}, so the debugger stops earlier.", step=wanted))
 
 
 def _watched(play: Callable[[], T], is_own: Callable[[str], bool], called: Callable[[FrameType], object]) -> T:
@@ -89,7 +116,9 @@ def _watched(play: Callable[[], T], is_own: Callable[[str], bool], called: Calla
 
 
 def _step_of(frame: FrameType) -> tuple[int, str]:
-    """The number and the choice of the step in which this frame runs; 0 outside of a `World`."""
+    """The number and the choice of the step in which this frame runs; 0 if nobody counts steps."""
+    if own := own_steps.get()():
+        return own
     steps = (each.f_locals for each, _ in traceback.walk_stack(frame) if each.f_code is World.step.__code__)
     return next(((names["self"].steps + 1, str(names["choice"])) for names in steps), (0, ""))
 

@@ -92,7 +92,10 @@ def _progress(run: Replayed, claim: Invariant) -> Verdict:
             stalled = waiter.continued(moves, MOST_EVENTS)
         if player.raised:
             return still_fails(in_clauses(str(player.raised)))
-        lacking = stalled.violation if stalled else None
+        if not stalled:
+            later = tr("The recorded steps end too early for your new code, so the run was continued without faults.")
+            return Verdict(ExitCode.SUCCESS, f"{later}\n{no_longer_fails().sentence}")
+        lacking = stalled.violation
     return still_fails(lacking.in_words) if lacking else no_longer_fails()
 
 

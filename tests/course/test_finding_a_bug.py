@@ -16,7 +16,9 @@ from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.workbook import start
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.protocols.atomic_commit import cast
+from consensus_lab.scenarios import debugging
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.widgets.why import _last_step
@@ -64,6 +66,7 @@ def test_the_chapter_shows_what_the_commands_print(tmp_path):
         assert_shows(again + "... still fails: ANSWERED", output.replace("note late; very; ", ""))
     _, output = lab("grade", file, 2, "--debug", typed="p self.me, self.verdict\n")
     assert_shows(debugger.replace("p self.me, self.verdict", ""), output)
+    assert re.search(r"To stop earlier at s2, .* \d+ \(vote\)", output)
 
     file.write_text(with_line(wrong, "ctx.cancel_timer(Overdue())"))
     assert_shows("goes differently ... still fails", lab("replay", trace)[1])
@@ -73,6 +76,7 @@ def test_the_chapter_shows_what_the_commands_print(tmp_path):
     for code, output in (lab("grade", file, 2, "--again"), lab("replay", trace)):
         assert code == 0
         assert_shows(fixed, output)
+        assert "continued without faults" in output
 
 
 @pytest.mark.long
@@ -158,3 +162,23 @@ def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_eithe
     assert step[0] in lab("replay", *file.parent.glob("*/*.trace"), "--debug")[1]
     monkeypatch.setenv("CONSENSUS_LAB_LANG", "zh")
     assert_shows(f"不成立 ... {step[1]} ... (Pdb) 0", lab("grade", file, 1, "--debug", typed=typed)[1])
+
+
+@pytest.mark.long
+def test_a_generated_case_has_the_step_numbers_of_its_report_and_is_found_without_its_number(tmp_path):
+    file, right = begun("04_multi_paxos", tmp_path / "my work")
+    file.write_text(right.replace("last.number < request", "last.number != request"))
+    steps = re.findall(r"(?m)^ +(\d+)  (s1 says .*)", lab("grade", file, 5)[1])
+    assert len(steps) == 3
+    _, output = lab("grade", file, "--step", steps[1][0], typed="p self.applied, request.number\nc\n")
+    assert_shows("Step {}: {} ... (Pdb) (2, 2)".format(*steps[1]), output)
+    assert_shows("...".join(map(" ".join, steps)), output)
+    code, output = lab("replay", *file.parent.glob("*/*generated*.trace"))
+    assert code == 3
+    assert_shows("still fails ... {x: 3}", lab(*words_of(output.rpartition("consensus-lab ")[2].strip()))[1])
+
+
+def test_the_debugger_says_so_if_a_case_has_no_step_to_choose(monkeypatch, capsys):
+    monkeypatch.setattr(debugging, "_stop", lambda *_: None)
+    debugging.debugged(lambda: textwrap.indent("", ""), lambda file: file == textwrap.__file__, step=2)
+    assert "no step numbers" in capsys.readouterr().out

@@ -11,6 +11,7 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.debugging import own_steps
 from consensus_lab.scenarios.rerun import Verdict, no_longer_fails, rerun, still_fails, verdict_on, who_waits
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
@@ -27,6 +28,7 @@ class Played(NamedTuple):
     steps: Sequence[WorldStep] = ()
     sentences: Sequence[str] = ()
     waiting: str = ""  # the node of a stall
+    numbers: Mapping[int, int] = {}  # the steps of those sentences that the report and the screen count
 
 
 Case = Callable[[], Played]
@@ -76,6 +78,7 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
     from consensus_lab.grading.promises.trial import Broken, Trial
 
     sentences: list[str] = []
+    numbers: dict[int, int] = {}
 
     class Told(Trial):
         def given(self, case: str, /, **values: object) -> None:
@@ -85,6 +88,11 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
         def step(self, step: object, /, **values: object) -> None:
             super().step(step, **values)
             sentences.append(tr(str(step), **values))
+            numbers[len(sentences)] = self._numbers[-1]
+
+        def now(self) -> tuple[int, str] | None:
+            told = {step: sentences[at - 1] for at, step in numbers.items()}
+            return (self.clock(), told.get(self.clock(), "…")) if self.clock else None
 
         def show(self, story: object) -> None:
             """To make its trace would run the rule again."""
@@ -95,9 +103,10 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
 
     left, verdict = draws(), no_longer_fails()
     trial = Told(kind, rule, lambda pool: next(left), plan)
+    own_steps.set(trial.now)
     with Printed(lambda: len(sentences)) as printed, suppress(GeneratorExit):
         try:
             promise(trial)
         except (Exception, Broken, SystemExit) as error:
             verdict = still_fails(str(trial.failure(error)).partition("\n")[0])
-    return Played(verdict, printed.text, sentences=sentences)
+    return Played(verdict, printed.text, sentences=sentences, numbers=numbers)
