@@ -5,22 +5,22 @@ nothing of your messages, records and fields.
 """
 
 from dataclasses import replace
-from itertools import permutations
+from itertools import combinations
 
+import commit_plots as plots
 import pytest
 
-from consensus_lab.check.fuzz.campaign import Campaign, Failure
-from consensus_lab.check.fuzz.fault_profile import CALM
+from consensus_lab.check.fuzz.directed import Directed
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
-from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.projects import stage
-from consensus_lab.grading.projects.runs import refute, refute_run, survives, survives_script
+from consensus_lab.grading.projects.runs import refute_run, survives, survives_script
 from consensus_lab.kernel import Force
-from consensus_lab.kernel.service import stall
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.protocols.atomic_commit import Begin, cast
 from consensus_lab.sim import Deliver, Pick, RuleFailed, Submit, World
+from consensus_lab.sim.chance import Uniform
+from consensus_lab.sim.conditions import Conditions
 from consensus_lab.sim.pickers import Seeded
 
 points = pytest.mark.points
@@ -45,6 +45,7 @@ EVERYTHING = replace(
 )
 OUTAGE = Schedule("outage", "a server is cut off for longer than any timeout", (Mix.of("outage"),))
 BLACKOUT = Schedule("", "", (Mix.of("blackout"),), minority_down=True)
+SLOWEST = Conditions(latency=Uniform(0.0199, 0.02), disk=Uniform(0.0049, 0.005))
 
 
 def plays(casts, schedule, seeds, **options):
@@ -59,27 +60,44 @@ def casts(server, **options):
     return [cast(count, unwilling, server=server, **options) for count, unwilling in sizes]
 
 
+def every_cast(server):
+    """Also with addresses whose alphabetical order is another, and with the unwilling at either end."""
+    sizes = ((2, ()), (3, ()), (4, ()), (5, ()), (2, ("s9",)), (2, ("s10",)), (5, ("s12", "s13")))
+    return [*casts(server), *(cast(count, unwilling, first=9, server=server) for count, unwilling in sizes)]
+
+
+def follows(casts, plot, seeds, faults="lazy-disk", **options):
+    """Play a plot of commit_plots.py."""
+    plays(casts, Directed("", "", (Mix.of(faults),), plot=plot), seeds, **options)
+
+
 @stage
 class TestNoFaults:
     """Nothing fails. Do all commit, unless one is not willing?"""
 
     @points(10, rubric="progress")
     def test_all_commit_if_all_are_willing(self, exercise):
-        willing = [cast(count, disks=False, punctual=True, server=exercise.Server) for count in (3, 2, 5)]
+        willing = [cast(count, disks=False, punctual=True, server=exercise.Server) for count in (3, 2, 4, 5)]
         plays(willing, "calm", 30, shrinks=False)
         plays(cast(3, disks=False, punctual=True, first=9, server=exercise.Server), "calm", 2, shrinks=False)
-        begins_just_in_time(willing[-1])
+        follows(willing, plots.at_the_limits, 24, "", shrinks=False)
+        for each in willing:
+            begins_just_in_time(each)
 
     @points(5, rubric="safety")
     def test_all_abort_if_one_is_not_willing(self, exercise):
         refusals = (("s3",), ("s1",), ("s2",), ("s4",), ("s2", "s4"))
         plays([cast(4, unwilling, disks=False, server=exercise.Server) for unwilling in refusals], "calm", 40)
+        for count in (2, 3, 5):
+            names = [f"s{9 + place}" for place in range(count)]
+            refusals = [some for size in sorted({1, 2, count}) for some in combinations(names, size)]
+            plays([cast(count, some, disks=False, first=9, server=exercise.Server) for some in refusals], "calm", 32)
 
 
 def begins_just_in_time(played, due=2_999_000):
     """Begin comes at the end of its 3 seconds, so the others hear of it even later. Times are in microseconds."""
     __tracebackhide__ = True
-    world, picker, picks = World.of(replace(played, requests=())), Seeded(1), []
+    world, picker, picks = World.of(replace(played, requests=())), Seeded(1, SLOWEST), []
     pending = [Pick(Submit("s1", Begin()), due)]
     while world.now < 2 * due and len(picks) < 5_000:
         pick = picker.pick(world)
@@ -111,6 +129,7 @@ class TestLoss:
         commits(exercise.Server)
         plays(casts(exercise.Server, disks=False), "loss", 280)
         plays(cast(3, disks=False, first=9, server=exercise.Server), "loss", 40)
+        follows(casts(exercise.Server, disks=False), plots.loses_many, 200, "")
 
 
 @stage
@@ -135,6 +154,7 @@ class TestEverything:
         survives(casts(exercise.Server), replace(OUTAGE, steps=200), 160)  # these give the shorter report
         survives(casts(exercise.Server)[:2], OUTAGE, 40, events=60_000)
         begins_late(exercise.Server)
+        follows(every_cast(exercise.Server), plots.one_after_another, 1_000)
 
 
 def begins_late(server):
@@ -187,24 +207,6 @@ class TestCooperation:
     def test_the_others_learn_the_decision_from_each_other(self, exercise):
         commits(exercise.Server)
         larger = [each for each in casts(exercise.Server) if len(each.addresses) > 2]
-        plays(larger, replace(EVERYTHING, minority_down=True), 420)
-        plays(cast(5, server=exercise.Server), BLACKOUT, 300)
-        learns_late(cast(3, server=exercise.Server))
-
-
-def learns_late(played):
-    """Two servers ask each other in vain. Then one hears the decision from the third, which stops for good."""
-    __tracebackhide__ = True
-    calm = trace_of(played, "submit s1 Begin\nrun for 20 s")
-    steps, world = next((count, step.world) for count, step in enumerate(calm) if step.world.decisions)
-    first = world.decisions[0][0]
-    for lucky, last in permutations(name for name in played.addresses if name != first):
-        script = f"submit s1 Begin\nrun {steps}\npartition {first} | {lucky} {last}\nrun for 10 s\nheal all\n"
-        script += f"partition {first} {lucky} | {last}\nrun for 20 s\ncrash {first}\n"
-        for lost in trace_of(played, script)[-1].world.network.flight:
-            script += f"drop {lost.sender} -> {lost.to} oldest {type(lost.message).__name__}\n"
-        healed, trace = (trace_of(played, f"{script}heal all\n{wait}") for wait in ("", "run for 20 s"))
-        if waiting := played.service.waiting(trace[-1].world, ()):
-            picks = [Pick(step.choice, step.world.now) for step in trace]
-            error = ClaimFailed(stall(waiting, played.service), len(healed))
-            refute(Campaign(played, ()), Failure(1, CALM, error, picks))
+        plays(larger, replace(EVERYTHING, minority_down=True), 210)
+        plays(cast(5, server=exercise.Server), BLACKOUT, 100)
+        follows([each for each in every_cast(exercise.Server) if len(each.addresses) > 2], plots.one_knows, 400)

@@ -6,9 +6,12 @@ nothing of your messages, records and fields. `check.fuzz.KINDS` says what each 
 
 from dataclasses import replace
 from functools import partial
+from itertools import product
 
+import log_plots as plots
 import pytest
 
+from consensus_lab.check.fuzz.directed import Directed
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.findings import NotWritten, Refuted
@@ -32,20 +35,36 @@ LIBRARY = (
 )
 EVENTS_OF_A_RUN = 2_000
 """A protocol that takes more events than this on average plays fewer runs, so that grading ends in time."""
+plays = partial(survives, cached=False)
 
 
 def withstands(server, faults, seeds, *, servers=(3,), clients=3, seconds=(2.5, 5.0), compact_every=0):
     """Play runs with the kinds of faults before the bar, and now and then with those behind it."""
     __tracebackhide__ = True
     casts = [cast(count, clients, commands=0, compact_every=compact_every, server=server) for count in servers]
-    survives(casts, Schedule("", "", (Mix.of(*faults.split("|")),), seconds), seeds, events=seeds * EVENTS_OF_A_RUN)
+    plays(casts, Schedule("", "", (Mix.of(*faults.split("|")),), seconds), seeds, events=seeds * EVENTS_OF_A_RUN)
 
 
 def outlasts(server, plot, seeds, *, servers=(3,), **more):
     """Play a chain of faults from `check.fuzz.plots`. It needs idle clients, to make commands at the right moments."""
     __tracebackhide__ = True
     casts = [cast(count, 8, commands=0, server=server, **more) for count in servers]
-    survives(casts, Schedule("", "", (Mix.of(*plot.split("|")),)), seeds, events=3 * seeds * EVENTS_OF_A_RUN)
+    plays(casts, Schedule("", "", (Mix.of(*plot.split("|")),)), seeds, events=3 * seeds * EVENTS_OF_A_RUN)
+
+
+def sweeps(server, plot, *arguments, seeds=1, servers=3, **more):
+    """Play a plot of log_plots.py with each combination of these arguments. The addresses are s9, s10 and so on."""
+    __tracebackhide__ = True
+    played = cast(servers, 2, commands=0, first=9, server=server, **more)
+    for place, chosen in enumerate(product(*arguments)):
+        bound = partial(lambda chosen, world: plot(world, *chosen), chosen)
+        schedule = Directed("", "", (Mix.of("lazy-disk"),), minority_down=False, plot=bound)
+        plays(played, schedule, range(1 + place * seeds, 1 + (place + 1) * seeds), events=seeds * EVENTS_OF_A_RUN)
+
+
+def repairs(server, entries, ends=(1, 2, 3, "delivers", "commits"), **more):
+    __tracebackhide__ = True
+    sweeps(server, plots.far_apart, [entries], (False, True), (None, "stands", "commits"), ends, **more)
 
 
 @stage
@@ -56,6 +75,8 @@ class TestNoFaults:
     def test_all_servers_deliver_the_same_log(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 5)]
         survives([replace(each, eventually=(ANSWERED, caught_up)) for each in casts], "calm", 8)
+        odd = cast(3, 1, commands=9, odd=True, server=exercise.Server)
+        plays(replace(odd, eventually=(ANSWERED, caught_up)), "calm", 1)
 
 
 @stage
@@ -65,9 +86,10 @@ class TestLeader:
     @points(15, rubric="progress")
     def test_a_majority_goes_on_alone(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 5)]
-        survives(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 26)
+        plays(casts, replace(SCHEDULES["calm"], seconds=(0.3, 1.0, 1.5), minority_down=True), 26)
         renamed = cast(3, 3, first=9, server=exercise.Server)
         survives(renamed, replace(SCHEDULES["calm"], seconds=(1.0,), minority_down=True), 4)
+        sweeps(exercise.Server, plots.after_a_quiet_minute)
 
 
 @stage
@@ -77,9 +99,9 @@ class TestLoss:
     @points(10, rubric="progress")
     def test_lost_messages_leave_no_gap(self, exercise):
         casts = [cast(count, 3, server=exercise.Server) for count in (3, 3, 5)]
-        survives(casts, replace(SCHEDULES["loss"], seconds=(1.0, 2.5)), 24)
+        plays(casts, replace(SCHEDULES["loss"], seconds=(1.0, 2.5)), 24)
         quiet = [cast(3, 1, commands=0, server=exercise.Server)]
-        survives(quiet, replace(SCHEDULES["loss"], seconds=(1.5,)), 50)
+        plays(quiet, replace(SCHEDULES["loss"], seconds=(1.5,)), 50)
 
 
 @stage
@@ -96,6 +118,8 @@ class TestCrashes:
         withstands(exercise.Server, "reset-writer crash-unwritten lazy-disk", 15, clients=5, seconds=(2.5,))
         withstands(exercise.Server, "crash-sender crash-writer | slow-disk slow-links rolling pause reset", 14)
         crashes_in_a_repair(exercise.Server)
+        odd = cast(3, 1, commands=9, odd=True, server=exercise.Server)
+        plays(odd, Schedule("", "", (Mix.of("crash power"),), (5.0,)), 4)
 
 
 def crashes_in_a_repair(server):
@@ -145,6 +169,9 @@ class TestPartitions:
         outlasts(exercise.Server, "blackout", 1)
         outlasts(exercise.Server, "backlog", 1)
         outlasts(exercise.Server, "old-orders hold", 6)
+        sweeps(exercise.Server, plots.stumbles, (3, 70), seeds=4)
+        repairs(exercise.Server, 3)
+        repairs(exercise.Server, 110)
 
 
 def halves_wait(server):
@@ -170,6 +197,7 @@ class TestAimedFaults:
         withstands(exercise.Server, "cut-writer cut-answerer cut-winner", 12, servers=(5,), seconds=(5.0,))
         withstands(exercise.Server, "reset-writer", 80, clients=8, seconds=(1.0,))
         withstands(exercise.Server, "reset-writer crash-unwritten reset-midway", 10, clients=8, seconds=(2.5,))
+        sweeps(exercise.Server, plots.answers_of_a_past_reign, seeds=3, servers=5)
 
     @points(10, rubric="safety")
     def test_two_servers_stand_at_once(self, exercise):
@@ -177,6 +205,8 @@ class TestAimedFaults:
         outlasts(exercise.Server, "minorities", 24, servers=(5,))
         withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 20, seconds=(2.5,))
         withstands(exercise.Server, "cut-starter | delay-voter", 8, seconds=(5.0,))
+        sweeps(exercise.Server, plots.take_turns, (0, 1, 2), (0, 1, 2, None), seeds=3)
+        sweeps(exercise.Server, plots.take_turns, (0, 1, 2), (2, None), servers=5)
 
 
 def picks_of(trace):
@@ -263,6 +293,9 @@ class TestSnapshots:
         withstands(exercise.Server, "partition power lazy-disk | hold slow-links reset slow-disk", 10, compact_every=1)
         long_runs("reset-midway tear cut-answerer crash-sender", 10, clients=5, compact_every=2)
         long_runs("partition cut hold tear reset-writer", 14, clients=8, compact_every=1)
+        sweeps(exercise.Server, plots.stumbles, [6], seeds=10, compact_every=2)
+        sweeps(exercise.Server, plots.stumbles, [110], seeds=3, compact_every=50)
+        repairs(exercise.Server, 7, compact_every=3)
 
 
 def restarts_from_its_snapshot(server):

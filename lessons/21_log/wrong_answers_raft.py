@@ -141,7 +141,7 @@ class TruncatesAlways(OneAtATime):
             self.save(LogRecord(news.after, news.entries), ctx)
 
 
-@bug("AimedFaults", unseen="one answer must wait behind a cut while five servers change their leader twice")
+@bug("AimedFaults")
 class CountsOldAcks(Server):
     """a leader counts an acknowledgement of an earlier term"""
 

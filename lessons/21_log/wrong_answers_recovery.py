@@ -90,7 +90,7 @@ class LeadsInAnAcceptedEpoch(Server):
         return max(highest, 1)
 
 
-@bug("AimedFaults", unseen="a follower must change between two leaders of one epoch within a second")
+@bug("AimedFaults")
 class SharesItsEpoch(Server):
     """two leaders can choose the same epoch, and a follower accepts it from both"""
 

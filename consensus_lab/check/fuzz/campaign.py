@@ -146,6 +146,10 @@ class Campaign:
         with uncollected():
             return self._run(takewhile(lambda _: self.statistics.events < last, seeds), tell)
 
+    def skip_cache(self) -> None:
+        """For a cast whose steps are known not to repeat. To find that out costs as much as several runs."""
+        self._begin_with(NodesInPlace(self.cast))
+
     def costs(self, seed: int, requests: int = 20) -> Costs | Failure:
         """What this many requests cost without faults, or the run in which they are not served."""
         schedule = replace(self.schedule or SCHEDULES["calm"], mixes=(Mix(),), minority_down=False)

@@ -1,4 +1,4 @@
-"""Runs that a grader's own plot directs: it chooses every request and every fault, on FIFO links.
+"""Runs that a grader's own plot directs: it chooses every request and every fault.
 
 A script finds the one bug for which it was written. A plot is a script with choices in it, which each seed makes anew,
 and it can wait for what the servers do. So it finds that bug's neighbours, too. `plots` has those that suit any cast.
@@ -13,8 +13,9 @@ from typing import Any, TypeVar
 
 from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled
 from consensus_lab.check.fuzz.network import ConnectionRun
-from consensus_lab.check.fuzz.plots import DAY, Plot
+from consensus_lab.check.fuzz.plots import DAY, Plot, Wait
 from consensus_lab.check.fuzz.schedules import Schedule
+from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.service import Asked
@@ -35,8 +36,8 @@ class Directed(Schedule):
 class Director:
     """What a plot can see and do. A fault lasts until the plot repairs it, and one that is impossible is left out."""
 
-    def __init__(self, run: ConnectionRun, ask: Callable[[Asked], None]) -> None:
-        self.run, self._ask = run, ask
+    def __init__(self, run: Run, ask: Callable[[Asked], None]) -> None:
+        self.run, self.ask = run, ask
         self.servers, self.clients = run.servers, run.cast.clients
 
     def play(self, schedule: Directed) -> None:
@@ -52,6 +53,11 @@ class Director:
                     return
                 run.now = deadline
 
+    def steps(self, count: int, seconds: float = DAY / 12, until: Callable[[], object] = bool) -> Wait:
+        """Wait for so many steps, so many seconds or the condition. The plot goes on whichever comes first."""
+        run, last, end = self.run, self.run.events + count, self.run.now + microseconds(seconds)
+        return Wait(seconds, lambda: run.events >= last or (due := run.next_due()) is None or due > end or until())
+
     def one_of(self, *values: T) -> T:
         return values[self.run.below(len(values))]
 
@@ -65,7 +71,7 @@ class Director:
         return [me for me in clients if getattr(self.run.states[me].process, "open", None) is not None]
 
     def call(self, client: Address, operation: Any) -> None:
-        self._ask([(client, Call(operation))])
+        self.ask([(client, Call(operation))])
 
     def cut(self, senders: Nodes, receivers: Nodes) -> None:
         """Messages in this direction wait."""
@@ -78,6 +84,7 @@ class Director:
 
     def flush(self, senders: Nodes, receivers: Nodes, most: int | None = None) -> None:
         """Heal these links, and deliver the messages that have waited on each before anything else, even a timer."""
+        assert isinstance(self.run, ConnectionRun), "only FIFO links have connections"
         self.heal(senders, receivers)
         for link in product(senders, receivers):
             for message in self.run.waiting_on(link)[:most]:
@@ -86,6 +93,7 @@ class Director:
 
     def reset(self, nodes: Nodes, peers: Nodes) -> None:
         """Messages in both directions are lost."""
+        assert isinstance(self.run, ConnectionRun), "only FIFO links have connections"
         up = {*servers_up(self.run), *self.clients}
         for a, b in product(nodes, peers):
             if a != b and {a, b} <= up:

@@ -20,7 +20,6 @@ from consensus_lab.check.fuzz.directed import Directed, Director
 from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import CALM, PLOTS
 from consensus_lab.check.fuzz.faults import shuffled, start_faults
-from consensus_lab.check.fuzz.network import ConnectionRun
 from consensus_lab.check.fuzz.nodes import Step
 from consensus_lab.check.fuzz.plots import Plotter
 from consensus_lab.check.fuzz.schedules import Plan, Schedule
@@ -131,7 +130,6 @@ class Phases:
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
         if isinstance(self.schedule, Directed):
-            assert isinstance(run, ConnectionRun), "a plot needs a cast with FIFO links"
             Director(run, self._ask).play(self.schedule)
             return
         if plots := [kind for kind in plan.profile.kinds if kind in PLOTS]:
@@ -151,7 +149,7 @@ class Phases:
         """The timers stay skewed: a livelock that depends on who is quickest then goes on, and shows."""
         run = self.run
         self._repaired = len(run.trail or ())
-        run.kept_down = self._minority() if self.plan.loses_a_minority else ()
+        run.kept_down = self._minority() if self.plan.loses_a_minority else run.kept_down  # a plot may choose
         run.repair(replace(CALM, ranks=run.profile.ranks))
         for me in run.kept_down:
             if run.states[me].process is not None:

@@ -57,17 +57,21 @@ def survives(
     *,
     events: float = inf,
     shrinks: bool = True,
+    cached: bool = True,
 ) -> None:
     """Play these seeds, or so many, with the faults of a schedule. The casts take turns. Raises Refuted.
 
     No seed begins once `events` have been played. Without `shrinks` a failing run is told as it was: that is for a
-    claim which holds only if nothing is left out or late.
+    claim which holds only if nothing is left out or late. Without `cached` the same runs are faster if few steps
+    repeat, but no rule is run twice to see whether it is deterministic.
     """
     __tracebackhide__ = True
     schedule = SCHEDULES[schedule] if isinstance(schedule, str) else schedule
     numbers = iter([seed + seed_offset() for seed in (range(1, seeds + 1) if isinstance(seeds, int) else seeds)])
     with _judging(), uncollected():  # once: to switch the collector on after each seed would cost more than the seed
         campaigns = [Campaign(cast, (), schedule=schedule) for cast in ([casts] if isinstance(casts, Cast) else casts)]
+        for campaign in () if cached else campaigns:
+            campaign.skip_cache()
         for turn, seed in enumerate(numbers):
             if sum(each.statistics.events for each in campaigns) >= events:
                 break
@@ -201,7 +205,8 @@ def _refute_flood(cast: Cast, trail: Sequence[Pick]) -> None:
 def _message_of(finding: Finding) -> str:
     """The cause in one line; then the counterexample, what the rules printed in it, and the command that opens it."""
     cause = " ".join((finding.heading or finding.claim).split())
-    finding = replace(finding, heading=" ", story=replace(finding.story, ending=cause))
+    found_by = finding.story.found_by.replace("fuzz", "stage")  # `fuzz --seed` has other casts and faults
+    finding = replace(finding, heading=" ", story=replace(finding.story, ending=cause, found_by=found_by))
     *story, _ = finding.report(LINES).splitlines()
     try:
         look = tr(LOOK, command=command(finding.story.keep(), len(finding.story.trace)))

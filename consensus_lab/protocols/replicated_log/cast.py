@@ -23,6 +23,7 @@ def cast(
     commands: int = 1,
     compact_every: int = 0,
     first: int = 1,
+    odd: bool = False,
     server: type[Process] | None = None,
 ) -> Cast:
     """Servers of the class `server`, by default the library's Multi-Paxos, and clients with so many `commands` each.
@@ -30,19 +31,20 @@ def cast(
     c1 repeats a command until it is confirmed; the other clients try again with a new one. With `compact_every`, s1
     gets `Compact` after every so many entries, s2 after one more, and so on, so that their snapshots differ.
     Raises ValueError for numbers that are not allowed.
-    `first` is the number in the address of the first server.
+    `first` is the number in the address of the first server. With `odd`, c1's commands are unusual bytes.
     """
     parameters = non_defaults(cast, locals())
     names, users = numbered("servers", "s", servers, least=2, first=first), numbered("clients", "c", clients, least=0)
     refuse_unless(clients <= len(LETTERS), f"clients must be 0 to {len(LETTERS)}, not {clients}")
     refuse_unless(0 <= commands <= 100, f"commands must be 0 to 100 for each client, not {commands}")
     refuse_unless(compact_every >= 0, f"compact_every must be 0 (never) or more entries, not {compact_every}")
+    refuse_unless(not (odd and compact_every), "odd commands do not fit into a snapshot: leave out compact_every")
     processes: dict[Address, Process] = {
         name: server_of(server or MultiPaxos, name, names, compact_every and compact_every + place)
         for place, name in enumerate(names)
     }
     for user, letter in zip(users, LETTERS, strict=False):
-        processes[user] = Client(names, letter, user == users[0])
+        processes[user] = Client(names, "" if odd and user == users[0] else letter, user == users[0])
     requests = tuple((user, NewCommand()) for user in users * commands)
     return Cast(
         NAME,

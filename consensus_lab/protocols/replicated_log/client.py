@@ -9,6 +9,8 @@ from consensus_lab.kernel import Address, Context, Process, message, upon
 from consensus_lab.protocols.replicated_log.messages import Submit
 
 RETRY = (0.3, 1.2)  # seconds
+ODD = (b"", b"\xff\x00", b" a,b;c|d:e\n", b"None", b"noop", b"\x00", b"0", b"-", b"x" * 300)
+"""The first commands of a client without a letter. They trip a log that parses commands, or uses one as a marker."""
 
 
 @message
@@ -17,8 +19,23 @@ class NewCommand:
 
 
 @message
+class Burst:
+    """The request to a client: submit so many new commands to one server, and never try them again."""
+
+    server: Address
+    commands: int
+
+
+@message
 class Submitted:
     """A client's announcement that it has made this command."""
+
+    command: bytes
+
+
+@message
+class Offered:
+    """The same for a command of a `Burst`, for which the client does not wait."""
 
     command: bytes
 
@@ -65,11 +82,23 @@ class Client(Process):
     def submit(self, timer: Unconfirmed, ctx: Context) -> None:
         """Submit to all servers, because a client does not know who leads."""
         if not (self.tried and self.repeats):
-            self.number += 1
-            self.tried += (f"{self.letter}{self.number}".encode(),)
+            self.tried += (self._new_command(),)
             ctx.decide(Submitted(self.tried[-1]))
         ctx.broadcast(self.servers, Submit(self.tried[-1]))
         ctx.set_timer(timer, *RETRY)
+
+    @upon(Burst)
+    def offer(self, burst: Burst, ctx: Context) -> None:
+        """A real application has many commands under way at once."""
+        for _ in range(burst.commands):
+            ctx.decide(Offered(command := self._new_command()))
+            ctx.send(burst.server, Submit(command))
+
+    def _new_command(self) -> bytes:
+        self.number += 1
+        if not self.letter and self.number <= len(ODD):
+            return ODD[self.number - 1]
+        return f"{self.letter}{self.number}".encode()
 
     @upon(Confirmation)
     def finish(self, confirmation: Confirmation, ctx: Context) -> None:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.replicated_log.application import Restarted, commands_in, is_well_formed
-from consensus_lab.protocols.replicated_log.client import Confirmation, Submitted
+from consensus_lab.protocols.replicated_log.client import Confirmation, Offered, Submitted
 from consensus_lab.protocols.replicated_log.messages import Deliver, Install
 
 Command = bytes | None
@@ -56,6 +56,8 @@ class Deliveries:
             elif kind is Submitted:
                 self.submitted.add(event.command)
                 self.waiting[node] = event.command
+            elif kind is Offered:
+                self.submitted.add(event.command)
             elif kind is Confirmation:
                 self.waiting.pop(node, None)
             elif kind is Restarted:

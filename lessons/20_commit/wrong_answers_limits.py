@@ -1,0 +1,80 @@
+"""Known bugs that show only at the limits: of sizes, of delays, of repetitions, and long after the decision."""
+
+from dataclasses import dataclass
+
+from solution import Overdue, Server, VoteRequest
+
+from consensus_lab.grading.projects import bug
+from consensus_lab.kernel import message, upon
+from consensus_lab.protocols.atomic_commit import Abort
+
+
+@bug("NoFaults")
+class WaitsForAUsualVote(Server):
+    """gives the votes 44 ms, although two messages and a record may take 45"""
+
+    def begin(self, begin, ctx):
+        super().begin(begin, ctx)
+        ctx.set_timer(Overdue(), 0.044)
+
+
+@bug("NoFaults")
+class LetsItsOnlyPartnerDecide(Server):
+    """forgets the coordinator's own vote if there are two servers"""
+
+    def begin(self, begin, ctx):
+        if len(self.servers) == 2:
+            ctx.broadcast(self.others, VoteRequest())
+        else:
+            super().begin(begin, ctx)
+
+
+@bug("Loss")
+@dataclass
+class TiresOfAnswering(Server):
+    """answers only twenty questions"""
+
+    answered: int = 0
+
+    def answer(self, question, ctx):
+        self.answered += self.verdict is not None
+        if self.answered <= 20:
+            super().answer(question, ctx)
+
+
+@message
+class Forget:
+    pass
+
+
+@bug("Everything")
+class ForgetsAndPresumesAbort(Server):
+    """a participant forgets the transaction long after its decision, and announces an abort if it restarts then"""
+
+    def conclude(self, verdict, ctx):
+        super().conclude(verdict, ctx)
+        if self.prepared:
+            ctx.set_timer(Forget(), 100.0)
+
+    @upon(Forget)
+    def forget(self, timer, ctx):
+        ctx.force(timer)
+
+    def restore(self, record):
+        super().restore(Abort() if record == Forget() else record)
+
+
+@bug("Cooperation")
+@dataclass
+class PassesOnNoHearsay(Server):
+    """does not tell others a decision that it has from another participant"""
+
+    is_hearsay: bool = False
+
+    def conclude(self, verdict, ctx):
+        self.is_hearsay |= self.verdict is None and self.prepared and ctx.sender != self.servers[0]
+        super().conclude(verdict, ctx)
+
+    def answer(self, question, ctx):
+        if not self.is_hearsay:
+            super().answer(question, ctx)
