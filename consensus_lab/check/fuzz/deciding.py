@@ -9,6 +9,7 @@ from consensus_lab.check.fuzz.fault_lines import MARGIN
 from consensus_lab.check.fuzz.stalls import repairs
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting, written
 from consensus_lab.kernel import Decide, Invariant, Send
+from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.stored import all_fields, fields_on_disk
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.line_breaks import lines as broken
@@ -67,7 +68,10 @@ def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str
         words = {"step": place + 1, "node": step.choice.actor, "rule": step.rule}
         if isinstance(step.choice, Deliver):
             sentence = "In step {step}, {node} runs {rule} on {message} from {sender}."
-            told = tr(sentence, **words, message=written(step.choice.message, service), sender=step.choice.sender)
+            text, whole = written(step.choice.message, service), render(step.choice.message)
+            hides = text != written(step.choice.message, None)  # a service leaves out a request's client and number
+            text = whole if hides and len(whole) <= WIDTH else text
+            told = tr(sentence, **words, message=text, sender=step.choice.sender)
         elif isinstance(step.choice, Fire):
             sentence = "In step {step}, {node} runs {rule} on the timer {timer}."
             told = tr(sentence, **words, timer=written(step.choice.timer, service))
@@ -129,5 +133,5 @@ def _packed(texts: list[str], width: int) -> list[str]:
             lines.append(fitting([text], width))
     if len(lines) <= LINES_OF_A_SERVER:
         return lines
-    longest = max(texts, key=columns)
+    longest = max(texts, key=lambda text: ("." in text.partition("=")[0], columns(text)))  # an inner log's first
     return _packed([text for text in texts if text not in (longest, "…")] + ["…"], width)

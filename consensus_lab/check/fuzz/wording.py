@@ -68,6 +68,8 @@ def facts_of(process: Process, *, every: bool = False) -> dict[str, Any]:
             found[name] = getattr(process, name)
         except Exception as error:  # a student's property
             found[name] = type(error).__name__
+        if isinstance(found[name], Process) and found[name] is not process:  # such as the log inside a store
+            found |= {f"{name}.{key}": value for key, value in facts_of(found.pop(name), every=every).items()}
     return found
 
 

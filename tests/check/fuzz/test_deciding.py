@@ -5,9 +5,14 @@ from dataclasses import dataclass, make_dataclass
 import pytest
 
 from consensus_lab.check.fuzz.counterexample import Counterexample
-from consensus_lab.check.fuzz.deciding import end_states, turning_point
+from consensus_lab.check.fuzz.deciding import deciding_steps, end_states, turning_point
 from consensus_lab.check.fuzz.stalls import Stall
+from consensus_lab.check.fuzz.wording import facts_of
+from consensus_lab.check.linearizability.models import KeyValue
+from consensus_lab.check.linearizability.service import with_service
 from consensus_lab.kernel import Cast, Invariant, Process, Recovered, Start, message, upon
+from consensus_lab.kernel.client import Request
+from consensus_lab.protocols.replicated_log.store import Get, OnLog
 from consensus_lab.sim import Crash, Deliver, Recover, Sync, World
 from consensus_lab.sim.pickers import Seeded, play
 
@@ -100,3 +105,25 @@ def test_a_stall_names_every_kind_of_message_that_repeats():
     steps = list(play(World.of(cast), Seeded(1), steps=300))
     report = "\n".join(Counterexample(cast, steps[:5], "", "", Stall(steps, 0, None, ())).lines(55))
     assert [kind.__name__ for kind in kinds if kind.__name__ not in report] == []
+
+
+def test_a_process_inside_another_is_told_by_its_fields():
+    store = OnLog("a", ("a",), Forgetful(number=7))
+    assert facts_of(store, every=True) == {"log.number": 7, "log.unused": 0}
+
+
+def test_the_deciding_message_says_whose_request_it_carries():
+    class Asking(Forgetful):
+        @upon(Start)
+        def start(self, _, ctx):
+            ctx.send("a", Count(0, Request("c2", 4, Get("x"))))
+
+    world = World.of(with_service(Cast("asking", {"a": Asking()}), KeyValue(), lambda _: (Get("x"),), calls=0))
+    step = world.step(next(each for each in world.moves() if isinstance(each, Deliver)))
+    assert "Request(client=c2, number=4," in " ".join(deciding_steps([step], None))
+
+
+def test_the_fields_of_an_inner_log_give_way_to_those_of_the_store():
+    log = make_dataclass("Log", [(f"field_{number}", int, 0) for number in range(30)], bases=(Process,))
+    store = make_dataclass("Store", [("replies", str, "x" * 40)], bases=(OnLog,))
+    assert "replies=" in " ".join(end_states(World.of(Cast("store", {"a": store("a", ("a",), log())}))))
