@@ -369,7 +369,7 @@ def sentence_of(name: str) -> str:
 def case(item: pytest.Item) -> str:
     """Which one it is of a test with several: ``: a ballot too low``."""
     called = getattr(item, "callspec", None)
-    return f": {called.id}" if called else ""
+    return tr(f": {called.id}") if called else ""  # a story's name has no translation, because answers must spell it
 
 
 def first_line(documented: object) -> str:

@@ -19,7 +19,7 @@ from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.grading.exercise_checks import Finding, answer_to, begin, raised
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World
@@ -115,7 +115,7 @@ class Game:
             "cannot {choice}: {allowed} allowed here ({bound})",
             choice=choice,
             allowed=allowed,
-            bound=self.exploration.bound,
+            bound=in_clauses(str(self.exploration.bound)),
         )
 
 

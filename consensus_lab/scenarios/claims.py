@@ -10,6 +10,7 @@ from typing import Any
 from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.short_forms import means
+from consensus_lab.language.sentences import tr
 from consensus_lab.sim import World
 
 FORMS = (
@@ -96,7 +97,7 @@ def _field(text: str, found: re.Match[str]) -> Claim:
     return Claim(
         text,
         lambda world: value(world) is not NOTHING and means(wanted, value(world)),
-        lambda world: f"{node}.{field} is {_shown(value(world))}",
+        lambda world: tr("{field} is {value}", field=f"{node}.{field}", value=_shown(value(world))),
     )
 
 
@@ -104,7 +105,7 @@ NOTHING = object()
 
 
 def _shown(value: Any) -> str:
-    return "not there: the node is down" if value is NOTHING else render(value)
+    return tr("not there: the node is down") if value is NOTHING else render(value)
 
 
 def _node(text: str, found: re.Match[str]) -> Claim:

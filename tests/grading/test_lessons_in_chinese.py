@@ -6,6 +6,11 @@ import pytest
 
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import translated
+from consensus_lab.protocols import paxos
+from consensus_lab.scenarios.claims import read_claim
+from consensus_lab.sim import Impossible, World
+from consensus_lab.sim.reading import read_choice
 
 HANDOUTS = [(lesson, name) for lesson in lessons() for name in lesson.files if name.partition(".")[2] == "md"]
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -56,3 +61,17 @@ def anchors(text: str) -> list[str]:
     """Of each heading below the title, as the site makes them."""
     headings = HEADING.findall(BLOCK.sub("", text))
     return [anchor or re.sub(r"[\s-]+", "-", re.sub(r"[^\w\s-]", "", title.lower())) for _, title, anchor in headings]
+
+
+@pytest.mark.parametrize("line", ["deliver p1 -> a1 Accept", "sync a1", "fire a1 Late", "crash a1 keeping 2"])
+def test_why_a_story_cannot_go_on_is_chinese(line: str):
+    with pytest.raises(Impossible) as refused:
+        read_choice(line, World.of(paxos.cast()))
+    with speaking("zh"):
+        assert not re.search(r"\b(cannot|is|has|here)\b", translated(str(refused.value)))
+
+
+def test_what_was_found_instead_of_a_claim_is_chinese():
+    with speaking("zh"):
+        assert read_claim("a1.accepted = 1").found(World.of(paxos.cast())) == "a1.accepted 是 None"
+        assert "issued" not in translated("(1.p1, red) is chosen, but p2 issued (1.p2, blue)")

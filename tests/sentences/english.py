@@ -45,7 +45,7 @@ from consensus_lab.tui.widgets.lanes import STATUS_SIGNS
 from consensus_lab.zookeeper.serve.explained.streams import WITHOUT_NUMBER
 from consensus_lab.zookeeper.simulation.messages import CHANGES
 from consensus_lab.zookeeper.simulation.requests import KINDS, Exists, GetChildren, GetData
-from tests.sentences.verdicts import COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
+from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
 
 WORDS = re.compile(r"(?<![\w{.])[a-z]+(?![\w}.=(])")
 """The plain words in a text."""
@@ -70,15 +70,6 @@ REASONS = (
 """Modules whose texts are shown as they are."""
 OF_SERVICES = ("{nodes} still wait", "{node} still waits", "no order of the operations explains {client}'s {answer}")
 OF_COMMIT = (ONE_IS_SILENT, SOME_ARE_SILENT)
-COMPOSED = (
-    "{one} was chosen, but {other} was chosen",
-    "{node} learned {one}, but {who} learned {other}",
-    "{node} accepted {one}, but {who} issued {other}",
-    "{request} was answered from slot {slot}, though slot {known} was known to a client when it was asked",
-    "in slot {slot} a quorum accepted {one}, but {node} applied {other}",
-    "{client} wrote with number {number} after the holder of number {later}",
-)
-"""Violations that stories show, and that the code puts together from parts."""
 PACKAGE = Path(consensus_lab.__file__).parent
 SITE = Path(__file__).resolve().parents[2] / "site"
 PLAYER = SITE / "pages" / "player"
@@ -173,6 +164,8 @@ def of_lessons() -> Iterator[Sentence]:
                 where = f"{path.parent.name}, {group.name.removeprefix('Test')}"
                 yield from (Sentence(text, where) for text in _names(group))
         yield from (Sentence(text, path.parent.name) for text in _said_in(path))
+        comments = re.findall(r"^ +(?:expect|run until) .*?  # (.+)", path.read_text(encoding="utf-8"), re.MULTILINE)
+        yield from (Sentence(text, f"{path.parent.name}, why a story needs a claim") for text in comments)
 
 
 def _asked(lesson: Lesson, exercise: str) -> Iterator[str]:
@@ -190,6 +183,8 @@ def _names(group: ast.ClassDef) -> Iterator[str]:
     for test in group.body:
         if isinstance(test, ast.FunctionDef) and test.name.startswith("test_"):
             yield (ast.get_docstring(test) or "").partition("\n")[0] or sentence_of(test.name)
+            ids = (it.value for mark in test.decorator_list for it in getattr(mark, "keywords", ()) if it.arg == "ids")
+            yield from (f": {template(each)}" for listed in ids for each in getattr(listed, "elts", ()))
             calls = (node for node in ast.walk(test) if isinstance(node, ast.Call))
             yield from (template(call.args[0]) for call in calls if getattr(call.func, "id", "") == "Case")
 
@@ -341,7 +336,8 @@ def of_reasons() -> Iterator[Sentence]:
         for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             match call:
                 case ast.Call(
-                    ast.Name("Awaited") | ast.Attribute(attr="refuse"), [ast.JoinedStr() | ast.Constant(), *_]
+                    ast.Name("Awaited") | ast.Attribute(attr="refuse" | "sound_alarm"),
+                    [ast.JoinedStr() | ast.Constant(), *_],
                 ):
                     yield from (Sentence(text, str(path.relative_to(PACKAGE))) for text in _finished(call.args[0]))
     yield from (Sentence(text, "a violated invariant") for text in COMPOSED)

@@ -97,3 +97,24 @@ COUNTERS = (
     "error",
     "unjudged",
 )
+
+COMPOSED = (
+    "cannot {choice}: {reason}. Possible here: {offers}",
+    "nothing but faults",
+    "no {message} is in flight there",
+    "no {timer} is running at {node}",
+    "no {request} is to be submitted to {node}",
+    "{node} is down",
+    "{node}: after {one} comes {other}",
+    "{one} is chosen, but {who} issued {other}",
+    "{one} is chosen, but {who} proposed {other}",
+    "{one} is chosen, but {who} accepted {other}",
+    "{node} learned {value}",
+    "{one} was chosen, but {other} was chosen",
+    "{node} learned {one}, but {who} learned {other}",
+    "{node} accepted {one}, but {who} issued {other}",
+    "{request} was answered from slot {slot}, though slot {known} was known to a client when it was asked",
+    "in slot {slot} a quorum accepted {one}, but {node} applied {other}",
+    "{client} wrote with number {number} after the holder of number {later}",
+)
+"""Violations and refusals that the code puts together from parts."""
