@@ -66,3 +66,14 @@ def test_on_paper_each_figure_has_its_title_and_its_decisive_round_on_one_page(b
 def letters(text: str) -> str:
     """A PDF has spaces of its own, and joins f and i."""
     return re.sub(r"[^A-Za-z0-9]", "", unicodedata.normalize("NFKC", text))
+
+
+def test_a_wide_drawing_stays_legible_on_a_phone_and_scrolls_by_itself(browser, address):
+    look(browser, width=360, height=780)
+    browser.get(address + "lesson-log.html")
+    drawings = browser.find_elements(By.CSS_SELECTOR, ".text-drawing code")
+    assert min(float(each.value_of_css_property("font-size").removesuffix("px")) for each in drawings) >= 10
+    assert any(
+        browser.execute_script("arguments[0].scrollLeft = 50; return arguments[0].scrollLeft", it) for it in drawings
+    )
+    assert browser.execute_script("return document.documentElement.scrollWidth <= innerWidth")
