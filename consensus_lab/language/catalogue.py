@@ -9,6 +9,7 @@ import locale
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 
 from consensus_lab.language.command_lines import is_windows
@@ -55,11 +56,12 @@ def speaking(language: str) -> Iterator[None]:
 
 def translations(language: str, area: str = "*") -> dict[str, str]:
     """Every English sentence that has a translation which is up to date; those of one file, if it is named."""
+    files = sorted((FOLDER / language).glob(f"{area}.po"))
+    return dict(pair for file in files for pair in _entries(file, file.stat().st_mtime_ns))
+
+
+@cache
+def _entries(file: Path, _modified: int) -> list[tuple[str, str]]:
     import polib  # imported here: nobody who reads English needs it
 
-    found = {}
-    for file in sorted((FOLDER / language).glob(f"{area}.po")):
-        for entry in polib.pofile(str(file)):
-            if entry.translated():
-                found[entry.msgid] = entry.msgstr
-    return found
+    return [(entry.msgid, entry.msgstr) for entry in polib.pofile(str(file)).translated_entries()]

@@ -68,9 +68,8 @@ def translated(sentence: str) -> str:
         return tr("{file}, line {number}", file=file, number=number) if file else tr("line {number}", number=number)
     if about := AT_LINE.fullmatch(sentence):
         return f"{translated(about[1])} ({translated(about[2])})"
-    for pattern, translation in _templates():
-        found = pattern.fullmatch(sentence)
-        if found:
+    for words, pattern, translation in _templates():
+        if words in sentence and (found := re.fullmatch(pattern, sentence, re.DOTALL)):
             return translation.format(**{name: translated(value) for name, value in found.groupdict().items()})
     return sentence
 
@@ -92,18 +91,20 @@ def in_paragraphs(text: str) -> str:
 
 
 @lru_cache(maxsize=1)
-def _templates() -> tuple[tuple[re.Pattern[str], str], ...]:
+def _templates() -> tuple[tuple[str, str, str], ...]:
     """The sentences with placeholders as patterns, those with the most letters of their own first.
 
     A finished sentence has its values as text already. So the translations lose their formats, such as `:g` and `!r`.
+    Compiling all patterns is slow, so each comes with its longest fixed words, which rule out nearly every sentence.
     """
     found = []
-    for sentence, translation in _translations.items():
+    for sentence, translation in (pair for pair in _translations.items() if "{" in pair[0]):
         parts = re.split(r"\{(\w+)[^}]*\}", sentence)
         names, letters = parts[1::2], len(re.findall(r"\w", "".join(parts[::2])))
         if names and len(set(names)) == len(names) and letters >= ENOUGH:
+            words = max(parts[::2], key=len)
             parts[::2] = map(re.escape, parts[::2])
             parts[1::2] = (f"(?P<{name}>{NO_COUNT if name in NODES else ''}.*?)" for name in names)
             plain = re.sub(r"\{(\w+)[^}]*\}", r"{\1}", translation)
-            found.append((letters, re.compile("".join(parts), re.DOTALL), plain))
-    return tuple((pattern, translation) for _, pattern, translation in sorted(found, key=lambda each: -each[0]))
+            found.append((letters, words, "".join(parts), plain))
+    return tuple(each[1:] for each in sorted(found, key=lambda each: -each[0]))
