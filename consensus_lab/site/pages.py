@@ -84,7 +84,8 @@ def expand_pages(folder: Path) -> None:
 
     The files that the figures load are written beside them.
     """
-    meanings = (folder / "glossary.txt").read_text(encoding="utf-8")
+    # A paragraph for each term: after each one, Markdown searches the whole rest of its paragraph again.
+    meanings = (folder / "glossary.txt").read_text(encoding="utf-8").replace("\n*[", "\n\n*[")
     texts = {page: page.read_text(encoding="utf-8") for page in sorted(folder.glob("*.md"))}
     titles = {page.stem: title_of(text) for page, text in texts.items()} | handout_titles()
     (folder / FOLDER).mkdir(exist_ok=True)

@@ -20,13 +20,13 @@ from consensus_lab.scenarios.catalogue import protocol, protocols
 from consensus_lab.scenarios.free.boards import VARIANTS
 from consensus_lab.site.errors import BuildFailed
 
-AS_INSTALLED = "from consensus_lab.cli import main; main(prog_name='consensus-lab')"
+PRINT_HELPS = """import sys; from consensus_lab.cli import main
+for verb in sys.argv[1:]: main([*verb.split(), "--help"], "consensus-lab", standalone_mode=False)"""
 
 
 def command_list() -> str:
     """Every command with the text of its `--help`."""
-    verbs = _listed(help_text())
-    return "\n".join(part for verb in verbs for part in _command(verb))
+    return "\n".join(_commands(*_listed(help_texts("")[0])))
 
 
 def cast_list() -> str:
@@ -42,22 +42,20 @@ def cast_list() -> str:
     return "\n".join(entries)
 
 
-def _command(*verb: str) -> Iterator[str]:
-    text = help_text(*verb)
-    yield f"{'#' * (1 + len(verb))} consensus-lab {' '.join(verb)}\n\n```text\n{text.strip()}\n```\n"
-    if "[ARGS]..." in text.partition("\n")[0]:
-        for name in _listed(text):
-            yield from _command(*verb, name)
+def _commands(*verbs: str) -> Iterator[str]:
+    for verb, text in zip(verbs, help_texts(*verbs), strict=True):
+        yield f"{'#' * (1 + len(verb.split()))} consensus-lab {verb}\n\n```text\n{text.strip()}\n```\n"
+        if "[ARGS]..." in text.partition("\n")[0]:
+            yield from _commands(*(f"{verb} {name}" for name in _listed(text)))
 
 
 @cache
-def help_text(*verb: str) -> str:
-    """What `consensus-lab VERB --help` prints."""
-    command = [sys.executable, "-c", AS_INSTALLED, *verb, "--help"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+def help_texts(*verbs: str) -> list[str]:
+    """What `consensus-lab VERB --help` prints for each. They share a process, because its imports take the time."""
+    done = subprocess.run([sys.executable, "-c", PRINT_HELPS, *verbs], capture_output=True, text=True, check=False)
     if done.returncode:
-        raise BuildFailed(f"{' '.join(verb)} --help ends with {done.returncode}: {done.stderr.strip()}")
-    return done.stdout
+        raise BuildFailed(f"{', '.join(verbs)} --help ends with {done.returncode}: {done.stderr.strip()}")
+    return re.split(r"(?m)^(?=Usage: )", done.stdout)[1:]
 
 
 def _listed(text: str) -> list[str]:
