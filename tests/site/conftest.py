@@ -86,7 +86,7 @@ def address(site: Path) -> Iterator[str]:
 
 
 @pytest.fixture(scope="session")
-def chromium(tmp_path_factory: pytest.TempPathFactory):
+def running_chromium(tmp_path_factory: pytest.TempPathFactory):
     """One headless Chromium, with a profile of its own."""
     if importlib.util.find_spec("selenium") is None:
         missing("needs selenium: pip install -e '.[test]'")
@@ -101,6 +101,13 @@ def chromium(tmp_path_factory: pytest.TempPathFactory):
     driver = webdriver.Chrome(options=options, service=Service(needs("chromedriver")))
     yield driver
     driver.quit()
+
+
+@pytest.fixture(scope="module")
+def chromium(running_chromium):
+    """Its last page is left afterwards: one that plays by itself would take much of a core from all later tests."""
+    yield running_chromium
+    running_chromium.get("about:blank")
 
 
 @pytest.fixture

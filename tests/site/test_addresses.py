@@ -4,6 +4,7 @@ import json
 import re
 import urllib.error
 import urllib.request
+from functools import cache
 from html.parser import HTMLParser
 from pathlib import Path
 from urllib.parse import urljoin
@@ -45,9 +46,12 @@ class Head(HTMLParser):
             self.links.add(url.partition("#")[0])
 
 
+head_of = cache(Head)  # several tests read all pages
+
+
 @pytest.fixture(scope="module")
 def heads(site) -> dict[str, Head]:
-    return {page.name: Head(page) for page in site.glob("*.html") if page.name != "404.html"}
+    return {page.name: head_of(page) for page in site.glob("*.html") if page.name != "404.html"}
 
 
 def fetch(url: str) -> tuple[int, bytes]:
@@ -81,7 +85,7 @@ def test_the_page_for_a_wrong_address_works_at_any_depth(site, address):
 def sources(folder: Path) -> dict[str, str]:
     """The file in the repository that each page links to."""
     pages = (page for page in folder.glob("*.html") if page.name != "404.html")
-    return {page.name: Head(page).edit.removeprefix(PUBLISHED.edit) for page in pages}
+    return {page.name: head_of(page).edit.removeprefix(PUBLISHED.edit) for page in pages}
 
 
 def test_each_page_links_to_its_source(site):
