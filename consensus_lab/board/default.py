@@ -8,6 +8,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Process, View
 from consensus_lab.kernel.display import NOTHING, key_values, message_text
+from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_of
 from consensus_lab.kernel.stored import logs_of
 from consensus_lab.language.sentences import counted, tr
@@ -43,7 +44,7 @@ def default_board(view: View) -> Board:
             cells[node, len(names)] = Chip(decided, tone_of(decided, "green"), "solid")
     if (service := view.cast.service) is not None:
         badges |= {node: Chip(service.say(decision)) for node, decision in view.decisions if node in view.cast.clients}
-    badges |= {node: Chip(tr("★ leads")) for node, process in view.processes.items() if _leads(process)}
+    badges |= {node: Chip(tr("★ leads")) for node, process in view.processes.items() if leads(process)}
     column, stored = _stored(view, rows)
     if stored:
         columns[len(names) + 1] = column
@@ -86,10 +87,3 @@ def _badge(facts: dict[str, str]) -> Chip:
         if text != NOTHING:
             return Chip(text if name == "state" else f"{name.replace('_', ' ')} {text}", tone_of(text))
     return Chip()
-
-
-def _leads(process: Process) -> bool:
-    try:
-        return bool(process.leads)
-    except Exception:  # a user's property may fail
-        return False

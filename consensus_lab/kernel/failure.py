@@ -113,6 +113,13 @@ def _suspects(process: Process, frame: FrameSummary | None) -> str:
     return f"; is {due}?" if due else ""
 
 
+def leads(process: Process) -> bool:
+    try:
+        return bool(process.leads)
+    except Exception:  # a user's property may fail
+        return False
+
+
 def files_of(methods: Iterable[Any]) -> set[str]:
     """The files that contain these methods. Attributes that are no functions are ignored."""
     return {inspect.unwrap(method).__code__.co_filename for method in methods if isinstance(method, FunctionType)}

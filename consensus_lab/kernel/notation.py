@@ -100,7 +100,7 @@ def _is_plain(one: Any, other: Any) -> bool:
     A node that sets a timer again is asked this, and so is each message that is in flight twice.
     """
     kind: Any = type(one)
-    names = _field_names(kind)
+    names = field_names(kind)
     for name in names or ():
         mine, its = getattr(one, name), getattr(other, name)
         if mine is not its and not (type(mine) is type(its) and type(mine) in PLAIN and mine == its):
@@ -109,7 +109,7 @@ def _is_plain(one: Any, other: Any) -> bool:
 
 
 @cache
-def _field_names(kind: Any) -> tuple[str, ...] | None:
+def field_names(kind: Any) -> tuple[str, ...] | None:
     return tuple(field.name for field in fields(kind)) if is_dataclass(kind) else None
 
 

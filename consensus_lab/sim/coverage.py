@@ -144,12 +144,12 @@ LEGEND = (
 
 def ruled_pairs(role: str, kind: type[Process]) -> list[Pair]:
     """Every pair for which a class has a rule."""
-    first = [_name(kind.state)] if isinstance(kind.state, Enum) else [ANY]
+    first = [state_name(kind.state)] if isinstance(kind.state, Enum) else [ANY]
     only: dict[type, list[str]] = {Start: first}  # nobody begins anywhere else
     pairs = [
         Pair(role, state, rule.kind.__name__)
         for rule in kind.RULES
-        for state in (map(_name, rule.when) if rule.when else only.get(rule.kind, _states(kind)))
+        for state in (map(state_name, rule.when) if rule.when else only.get(rule.kind, _states(kind)))
     ]
     return list(dict.fromkeys(pairs))
 
@@ -166,10 +166,10 @@ def _is_met(kind: type[Process], state: Enum) -> bool:
 
 
 def _state(process: Process) -> str:
-    return _name(process.state) if isinstance(process.state, Enum) else ANY
+    return state_name(process.state) if isinstance(process.state, Enum) else ANY
 
 
-def _name(state: Any) -> str:
+def state_name(state: Any) -> str:
     return state.name if isinstance(state, Enum) else str(state)
 
 

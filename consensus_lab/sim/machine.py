@@ -71,10 +71,6 @@ class Machine:
                 return armed
         return None
 
-    def timers_without(self, timer: Any) -> tuple[Armed, ...]:
-        """The running timers except the one equal to this."""
-        return without(self.timers, timer)
-
 
 def without(timers: tuple[Armed, ...], timer: Any) -> tuple[Armed, ...]:
     """Running timers except the one equal to this."""

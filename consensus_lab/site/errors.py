@@ -1,7 +1,5 @@
 """The one error of a build, as a sentence."""
 
-from __future__ import annotations
-
 from consensus_lab.scenarios.user_files import BadInput
 
 

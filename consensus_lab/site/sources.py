@@ -1,7 +1,5 @@
 """Where the pages are: `site/` in a checkout, and a copy inside the package where a wheel was installed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parents[1]

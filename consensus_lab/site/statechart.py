@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 import networkx as nx
 
 from consensus_lab.language.sentences import tr
+from consensus_lab.sim.coverage import state_name
 from consensus_lab.site.behaviour import Seen, behaviour, class_named
-from consensus_lab.site.tables.transitions import rank, word
+from consensus_lab.site.tables.transitions import rank
 
 # Lengths are in units of the drawing.
 COLUMN, ROW = 225, 150  # from the middle of one box to the next
@@ -161,5 +162,5 @@ def _names(names: list[str], x: float, y: float, below: bool, gaps: tuple[int, i
 
 def _box(state: Any, at: Place) -> str:
     corner = f'x="{at.x - WIDTH / 2:g}" y="{at.y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" rx="{CORNER}"'
-    label = f'<text class="chart-state" x="{at.x:g}" y="{at.y + BASELINE:g}">{escape(word(state))}</text>'
+    label = f'<text class="chart-state" x="{at.x:g}" y="{at.y + BASELINE:g}">{escape(state_name(state))}</text>'
     return f'<g><rect class="chart-box" {corner}/>{label}</g>'

@@ -18,4 +18,3 @@ def test_a_draft_sends_messages_and_sets_timers() -> None:
     assert (envelope.sender, envelope.to, envelope.sent, envelope.depth) == (me, other, 7, 3)
     machine = draft.machines[me]
     assert [armed.timer for armed in machine.timers][-2:] == ["wake up", "later"]
-    assert "wake up" not in [armed.timer for armed in machine.timers_without("wake up")]

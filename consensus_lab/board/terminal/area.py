@@ -34,9 +34,9 @@ class Stack(NamedTuple):
         return [first + place * self.pitch for place in range(self.number)]
 
 
-def stack(count: int, height: int, flat: bool = False) -> Stack:
+def stack(count: int, height: int) -> Stack:
     """The largest things that fit. Single lines are returned even if they do not fit."""
-    sizes = ((2, 1),) if flat else ((7, 5), (6, 5), (5, 3), (4, 3), (3, 3), (2, 1))
+    sizes = ((7, 5), (6, 5), (5, 3), (4, 3), (3, 3), (2, 1))
     fitting = (Stack(count, pitch, size) for pitch, size in sizes if size < 5 or height >= 24)
     return next((each for each in fitting if each.height <= height), Stack(count, 1, 1))
 

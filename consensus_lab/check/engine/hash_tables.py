@@ -38,7 +38,6 @@ class KeyTable:
         self._make(bits)
 
     def _make(self, bits: int) -> None:
-        self._bits = bits
         self._shift = np.uint64(64 - bits)
         self.keys: Keys = np.zeros(1 << bits, np.uint64)
 

@@ -11,11 +11,12 @@ from dataclasses import dataclass
 
 from consensus_lab.check.fuzz.deciding import deciding_steps, end_states
 from consensus_lab.check.fuzz.fault_lines import ReportLine, Weight, within
-from consensus_lab.check.fuzz.retelling import Retelling, leads
+from consensus_lab.check.fuzz.retelling import Retelling
 from consensus_lab.check.fuzz.stalls import Stall
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, fitting, written
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, SetTimer
+from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.line_breaks import lines as broken
 from consensus_lab.language.sentences import in_clauses, tr

@@ -14,6 +14,7 @@ from consensus_lab.check.fuzz.fault_lines import MARGIN, FaultLines, Need, Repor
 from consensus_lab.check.fuzz.replay import changes_process
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting
 from consensus_lab.kernel import CLIENT, Address, Append, Decide, Decision, Effect, Force, Links, Process, Send
+from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import (
@@ -273,10 +274,3 @@ class Retelling(FaultLines):
                 old, new = (vars(process) if process else {} for process in self._processes(place))
                 times.update(name for name in new if old.get(name) != new[name])
         return times
-
-
-def leads(process: Process) -> bool:
-    try:
-        return bool(process.leads)
-    except Exception:  # a student's property
-        return False

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Collection, Sequence
-from dataclasses import fields, is_dataclass
-from functools import cache
 from operator import length_hint
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.projects.lines import Text, calls, changes, first_place, mentions
 from consensus_lab.kernel import Append, Decide, Effect, Force, Process, Send, SetTimer
 from consensus_lab.kernel.lazy_copy import ORIGINAL
+from consensus_lab.kernel.notation import field_names
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.framing import LONGEST
 
@@ -115,7 +114,7 @@ def _guess(value: Any, item: int, depth: int) -> int:
     if not depth:
         return 0
     size = 0
-    for name in (names := _field_names(kind)):
+    for name in (names := field_names(kind) or ()):
         part: Any = getattr(value, name, None)
         if type(part) not in NUMBERS:
             size += len(part) if type(part) in TEXTS else _guess(part, item, depth - 1)
@@ -138,13 +137,8 @@ def _counted(value: Any, item: int, most: int) -> int:
                 size += item * len(parts)
                 below += parts if size <= most else ()
             else:
-                below += (getattr(each, name, None) for name in _field_names(each.__class__))
+                below += (getattr(each, name, None) for name in field_names(each.__class__) or ())
             if size > most:
                 return size
         level = below
     return size
-
-
-@cache
-def _field_names(kind: Any) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(kind)) if is_dataclass(kind) else ()

@@ -11,6 +11,7 @@ from typing import Any
 from consensus_lab.grading.choices import markdown_table
 from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.sim.coverage import state_name
 from consensus_lab.site.behaviour import Seen, behaviour, class_named
 
 HEADINGS = ("In state", "upon", "it runs", "and is then", "What the rule says of itself")
@@ -33,7 +34,7 @@ def unreached(process: type[Process], seen: Seen) -> list[str]:
     """The pairs of state and message for which there is a rule that never ran."""
     ran = {(t.state, t.kind) for t in seen}
     return [
-        f"{rule.kind.__name__} in {word(state)} ({rule.method})"
+        f"{rule.kind.__name__} in {state_name(state)} ({rule.method})"
         for rule in process.RULES
         for state in rule.when
         if (state, rule.kind) not in ran
@@ -46,14 +47,15 @@ def _rows(process: type[Process], seen: Seen) -> Iterator[str]:
         cells[t.state, t.kind, t.rule].append(t.after)
     last = None
     for (state, kind, rule), after in cells.items():
-        first = f"**{word(state)}**" if state != last else ""
+        first = f"**{state_name(state)}**" if state != last else ""
         says = (inspect.getdoc(getattr(process, rule)) or "").split("\n")[0]
-        yield f"| {first} | {kind.__name__} | `{rule}` | {tr(' or ').join(map(word, after))} | {translated(says)} |"
+        following = tr(" or ").join(map(state_name, after))
+        yield f"| {first} | {kind.__name__} | `{rule}` | {following} | {translated(says)} |"
         last = state
 
 
 def _ignored(seen: Seen) -> str:
-    pairs = sorted({(rank(t.state), t.kind.__name__, word(t.state)) for t in seen if not t.rule})
+    pairs = sorted({(rank(t.state), t.kind.__name__, state_name(t.state)) for t in seen if not t.rule})
     by_kind: dict[str, list[str]] = defaultdict(list)
     for _, kind, state in pairs:
         by_kind[kind].append(state)
@@ -63,8 +65,3 @@ def _ignored(seen: Seen) -> str:
 def rank(state: Any) -> int:
     """The place of a state in its enumeration."""
     return list(type(state)).index(state) if isinstance(state, Enum) else 0
-
-
-def word(state: Any) -> str:
-    """A state for people."""
-    return state.name if isinstance(state, Enum) else str(state)
