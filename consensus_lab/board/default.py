@@ -44,7 +44,9 @@ def default_board(view: View) -> Board:
             cells[node, len(names)] = Chip(decided, tone_of(decided, "green"), "solid")
     if (service := view.cast.service) is not None:
         badges |= {node: Chip(service.say(decision)) for node, decision in view.decisions if node in view.cast.clients}
-    badges |= {node: Chip(tr("★ leads")) for node, process in view.processes.items() if leads(process)}
+    # The only node of its role, such as a coordinator, may "lead" from the start so that faults can aim at it.
+    fixed = [node for node, process in view.cast.processes.items() if counts[roles[node]] == 1 and leads(process)]
+    badges |= {node: Chip(tr("★ leads")) for node, it in view.processes.items() if leads(it) and node not in fixed}
     column, stored = _stored(view, rows)
     if stored:
         columns[len(names) + 1] = column

@@ -6,7 +6,11 @@ import pytest
 from click.testing import CliRunner
 
 import consensus_lab.cli
+from consensus_lab.board.default import default_board
 from consensus_lab.cli import main
+from consensus_lab.protocols import two_phase_commit
+from consensus_lab.sim import World
+from tests.board.test_after_faults import free
 
 TEMPLATE = (Path(consensus_lab.cli.__file__).parent / "templates" / "protocol" / "protocol.py.txt").read_text("utf-8")
 IMPORTS = "\nfrom consensus_lab.kernel.picture import *\n"
@@ -56,3 +60,9 @@ def test_a_board_that_fails_is_named_beside_the_default_one(rounds, body, said):
     text = " ".join(rounds(f"def board(view): return {body}\ndef say(event): raise SystemExit\n").split())
     assert said in text
     assert "voted for" in text
+
+
+def test_a_coordinator_is_not_called_a_leader_but_an_elected_server_is():
+    assert "★" not in default_board(World.of(two_phase_commit.cast())).badges["coordinator"].text
+    deck = free("multi-paxos", 6)
+    assert default_board(deck.world(deck.last)).badges["s1"].text == "★ leads"
