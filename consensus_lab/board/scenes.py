@@ -118,8 +118,7 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool) -> str:
     if not violations:
         return ""
     claim, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
-    names = tr(", ").join(each.invariant.name for each in violations)
-    why = _in_short(why, world).rstrip(".。")
+    why, names = _in_short(why, world).rstrip(".。"), tr(", ").join(each.invariant.name for each in violations)
     if violations[0].invariant.name in BY_DISKS and has_lost:
         return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
     alarm = tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)

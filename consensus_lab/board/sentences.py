@@ -275,8 +275,7 @@ def _short(message: Any) -> str:
 
 def _links_before(fault: Choice, past: Sequence[WorldStep]) -> Iterator[Choice]:
     """A command that cuts or heals several links takes a round for each, and the reader sees only the last."""
-    choices = (step.choice for step in reversed(past))
-    return takewhile(lambda each: isinstance(each, Cut | Heal) and type(each) is type(fault), choices)
+    return takewhile(lambda it: isinstance(it, Cut | Heal) and it.verb == fault.verb, (s.choice for s in past[::-1]))
 
 
 def of_faults(faults: Sequence[Choice]) -> str:

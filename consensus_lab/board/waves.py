@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from consensus_lab.kernel import Address, CancelTimer, Note, Process, Send, SetTimer
+from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.picture import QUIET
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
@@ -149,7 +150,7 @@ class Wave:
             self.seen |= {_deed(step)}
         if isinstance(choice, Deliver) and self.shows:
             self.bursts.add((choice.sender, choice.to, choice.envelope(before).step))
-            if changes and _leads(step.world, choice.to) and not _leads(before, choice.to):
+            if changes and leads(step.world.processes[choice.to]) and not leads(before.processes[choice.to]):
                 self.leaders.add(choice.to)
 
 
@@ -185,10 +186,6 @@ def _deed(step: WorldStep) -> tuple[Address | None, Hashable]:
     choice = step.choice
     node = choice.node if isinstance(choice, Fire) else choice.sender if isinstance(choice, Drop) else None
     return node, (choice, *[(sent.to, type(sent.message)) for sent in sends(step)])
-
-
-def _leads(world: World, node: Address) -> bool:
-    return bool(_shown_by(world.processes[node], ("leads",))[0])
 
 
 def _changes(before: World, step: WorldStep) -> bool:

@@ -66,9 +66,8 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     for student, own in zip(students, claimed, strict=True):
         facts = {"id": student.id, "last_name": student.last, "first_name": student.first, "email": student.email}
         lessons, is_one = [row.get("lesson") for row in own], len({author(row["student"]) for row in own}) == 1
-        for row in (sure := [row for row in own if is_one and lessons.count(row.get("lesson")) == 1]):
-            row.update(facts)
-        for row in (row for row in own if row not in sure):
-            row["undecided_for"] = student.name
+        sure = [row for row in own if is_one and lessons.count(row.get("lesson")) == 1]
+        for row in own:
+            row.update(facts if row in sure else {"undecided_for": student.name})
         left += [] if sure else [facts | {"student": student.name} | ({"submissions": len(own)} if own else {})]
     return left

@@ -42,8 +42,7 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     for name, file in sorted((r["student"], r["file"]) for r in sweep.tally.rows if " / " in r.get("student", "")):
         yield "  " + one_line(tr("{student} is one of several submissions: {file}", student=name, file=file))
     yield from ("  " + tr("not graded, no submission found in {path}", path=one_line(str(path))) for path in ignored)
-    if sweep.missing is not None:
-        yield from (f"  {one_line(line)}" for line in unmatched(sweep.tally.rows, sweep.missing))
+    yield from () if sweep.missing is None else (f"  {one_line(s)}" for s in unmatched(sweep.tally.rows, sweep.missing))
     if (
         sweep.work.kind == "seeds"
         and sweep.tally.done

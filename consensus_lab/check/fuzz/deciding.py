@@ -68,9 +68,8 @@ def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str
         words = {"step": place + 1, "node": step.choice.actor, "rule": step.rule}
         if isinstance(step.choice, Deliver):
             sentence = "In step {step}, {node} runs {rule} on {message} from {sender}."
-            text, whole = written(step.choice.message, service), render(step.choice.message)
-            hides = text != written(step.choice.message, None)  # a service leaves out a request's client and number
-            text = whole if hides and len(whole) <= WIDTH else text
+            text, whole = written(step.choice.message, service), render(step.choice.message)  # a service hides who asks
+            text = whole if text != written(step.choice.message, None) and len(whole) <= WIDTH else text
             told = tr(sentence, **words, message=text, sender=step.choice.sender)
         elif isinstance(step.choice, Fire):
             sentence = "In step {step}, {node} runs {rule} on the timer {timer}."

@@ -76,9 +76,8 @@ def _asking(window: Window) -> set[str]:
     """The verbs that have a result. A user's model need not list its reads, so its answers are looked at, too."""
     shown = (*window.before, *window.operations)
     verbs = {each.verb for each in shown if window.model.observes(each) or each.answer not in (None, UNKNOWN)}
-    if len(window.operations) == 1 and set(possible(window)) - {render(None)}:
-        verbs.add(window.operations[0].verb)
-    return verbs
+    owes_more = len(window.operations) == 1 and set(possible(window)) - {render(None)}
+    return verbs | {window.operations[0].verb} if owes_more else verbs
 
 
 def label_of(operation: Operation, asking: Collection[str] = ()) -> str:
@@ -167,9 +166,8 @@ def before(window: Window, moments: bool = True) -> str:
 
 def after(window: Window) -> list[str]:
     """Which operations have no order, and which ones do not matter."""
-    count, first = len(window.operations), window.operations[0]
+    count, label = len(window.operations), label_of(first := window.operations[0], _asking(window))
     if count == 1:
-        label = label_of(first, _asking(window))
         this = tr("{client}'s {operation} is impossible", client=first.client, operation=label)
     else:
         this = tr("These {count} have no order in which each gives its answer", count=count)
