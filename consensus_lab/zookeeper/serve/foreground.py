@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import gc
 import logging
 import os
@@ -28,21 +27,6 @@ Started = Callable[[Standalone], None]
 """Is called when a server has started, before the event loop turns again."""
 
 
-async def serve(
-    config: Config,
-    *,
-    until: Callable[[asyncio.Event], None] = lambda ended: None,
-    peer: type[QuorumPeer] | None = None,
-    recording: Path | None = None,
-) -> None:
-    """Serve until the event that `until` receives is set, or until the server has to stop. Raises ServeError.
-
-    `peer` is the class with the rules for election and broadcast, for a member of an ensemble.
-    `recording` is the file for what such a member hears.
-    """
-    await _serve(partial(_server, config, peer, recording), until)
-
-
 def _server(config: Config, peer: type[QuorumPeer] | None, recording: Path | None) -> Standalone:
     """The modules of an ensemble are imported only for a member of one: they take a third of the time to start."""
     if config.ensemble is None:
@@ -52,11 +36,10 @@ def _server(config: Config, peer: type[QuorumPeer] | None, recording: Path | Non
     return Member(config, recording=recording) if peer is None else Member(config, peer, recording)
 
 
-async def _serve(
-    make: Callable[[], Standalone], until: Callable[[asyncio.Event], None], started: Started = lambda server: None
-) -> None:
+async def _serve(make: Callable[[], Standalone], started: Started) -> None:
+    """Serve until SIGTERM or Ctrl-C, or until the server has to stop. Raises ServeError."""
     server = make()
-    until(server.ended)
+    on_stop_signals(server.ended.set)
     try:
         with without_collector():
             await server.start()
@@ -69,18 +52,17 @@ async def _serve(
         raise server.failure
 
 
-def on_signals(ended: asyncio.Event) -> None:
-    """Let SIGTERM and Ctrl-C shut the server down cleanly."""
-    on_stop_signals(ended.set)
-
-
 def run(
     config: Config,
     peer: type[QuorumPeer] | None = None,
     recording: Path | None = None,
     started: Started = lambda server: None,
 ) -> None:
-    """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed."""
+    """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed.
+
+    `peer` is the class with the rules for election and broadcast, for a member of an ensemble.
+    `recording` is the file for what such a member hears.
+    """
     run_server(partial(_server, config, peer, recording), started)
 
 
@@ -90,7 +72,7 @@ def run_server(make: Callable[[], Standalone], started: Started = lambda server:
     tune_interpreter()
     allow_many_files()
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    run_on(fastest_loop, _serve(make, on_signals, started))
+    run_on(fastest_loop, _serve(make, started))
 
 
 def fill_standard_files() -> None:
