@@ -124,7 +124,8 @@ def take_turns(world, first, second):
         yield proposes(world, leader, 1)
         world.pause(without(group, [voter]))
         world.reset([voter], group)
-        world.heal(group, [voter])  # it hears that the connections are broken
+        world.heal(group, [voter])
+        yield Wait(HOP)  # it hears that the connections are broken
         yield from restarts(world, [voter], world.one_of(0, 1, 2))
         group = [voter, *resting]
 

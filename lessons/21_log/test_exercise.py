@@ -206,7 +206,7 @@ class TestAimedFaults:
         withstands(exercise.Server, "cut-starter cut-winner crash-voter lazy-disk | cut-answerer", 20, seconds=(2.5,))
         withstands(exercise.Server, "cut-starter | delay-voter", 8, seconds=(5.0,))
         sweeps(exercise.Server, plots.take_turns, (0, 1, 2), (0, 1, 2, None), seeds=3)
-        sweeps(exercise.Server, plots.take_turns, (0, 1, 2), (2, None), servers=5)
+        sweeps(exercise.Server, plots.take_turns, (0, 1, 2), [None], seeds=6, servers=5)
 
 
 def picks_of(trace):

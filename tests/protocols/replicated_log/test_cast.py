@@ -10,7 +10,7 @@ from consensus_lab.kernel.picture import Grid
 from consensus_lab.protocols.replicated_log import Compact, Deliver, Install, cast
 from consensus_lab.protocols.replicated_log.application import Restarted
 from consensus_lab.protocols.replicated_log.board import board
-from consensus_lab.protocols.replicated_log.client import Submitted
+from consensus_lab.protocols.replicated_log.client import ODD, Submitted
 from consensus_lab.protocols.replicated_log.deliveries import Deliveries
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.targets import cast_of, scenario_of
@@ -116,3 +116,8 @@ def test_the_default_log_is_multi_paxos_and_takes_parameters() -> None:
 def test_a_class_that_takes_other_arguments_is_refused() -> None:
     with pytest.raises(TypeError):
         cast(server=Process)
+
+
+def test_odd_commands_are_delivered_as_they_are() -> None:
+    stage = played(cast(3, 1, commands=len(ODD), odd=True, server=small_logs.Sequencer))
+    assert Deliveries(stage.world.decisions).latest["s2"].commands == list(ODD)
