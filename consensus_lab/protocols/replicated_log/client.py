@@ -34,13 +34,6 @@ class Submitted:
 
 
 @message
-class Offered:
-    """The same for a command of a `Burst`, for which the client does not wait."""
-
-    command: bytes
-
-
-@message
 class Confirmation:
     """From a server's application to a client: this command was delivered here. The client announces it, too."""
 
@@ -89,16 +82,15 @@ class Client(Process):
 
     @upon(Burst)
     def offer(self, burst: Burst, ctx: Context) -> None:
-        """A real application has many commands under way at once."""
+        """It announces each `Submit` itself, because `Submitted` would mean that it waits for the command."""
         for _ in range(burst.commands):
-            ctx.decide(Offered(command := self._new_command()))
-            ctx.send(burst.server, Submit(command))
+            ctx.decide(submit := Submit(self._new_command()))
+            ctx.send(burst.server, submit)
 
     def _new_command(self) -> bytes:
         self.number += 1
-        if not self.letter and self.number <= len(ODD):
-            return ODD[self.number - 1]
-        return f"{self.letter}{self.number}".encode()
+        is_odd = not self.letter and self.number <= len(ODD)
+        return ODD[self.number - 1] if is_odd else f"{self.letter}{self.number}".encode()
 
     @upon(Confirmation)
     def finish(self, confirmation: Confirmation, ctx: Context) -> None:

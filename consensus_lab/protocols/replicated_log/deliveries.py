@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.replicated_log.application import Restarted, commands_in, is_well_formed
-from consensus_lab.protocols.replicated_log.client import Confirmation, Offered, Submitted
-from consensus_lab.protocols.replicated_log.messages import Deliver, Install
+from consensus_lab.protocols.replicated_log.client import Confirmation, Submitted
+from consensus_lab.protocols.replicated_log.messages import Deliver, Install, Submit
 
 Command = bytes | None
 
@@ -56,7 +56,7 @@ class Deliveries:
             elif kind is Submitted:
                 self.submitted.add(event.command)
                 self.waiting[node] = event.command
-            elif kind is Offered:
+            elif kind is Submit:  # of a burst
                 self.submitted.add(event.command)
             elif kind is Confirmation:
                 self.waiting.pop(node, None)

@@ -10,7 +10,7 @@ from consensus_lab.kernel import Address, Cast, Decision, View
 from consensus_lab.kernel.service import Asked, Service, Waiting
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log.application import is_well_formed
-from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Offered, Submitted
+from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Submitted
 from consensus_lab.protocols.replicated_log.deliveries import Deliveries, Life, name_of
 from consensus_lab.protocols.replicated_log.invariants import INVARIANTS
 from consensus_lab.protocols.replicated_log.messages import Deliver, Install, Submit
@@ -36,7 +36,7 @@ class Log(Service):
         clients = view.cast.clients
         last: dict[Address, Any] = {}
         for node, event in reversed(view.decisions):
-            if node in clients and node not in last and type(event) is not Offered:
+            if node in clients and node not in last and type(event) is not Submit:
                 last[node] = event
                 if len(last) == len(clients):
                     break
@@ -46,7 +46,7 @@ class Log(Service):
     def say(self, said: Any) -> str:
         if isinstance(said, Submit):
             return f"Submit({name_of(said.command)})"
-        if isinstance(said, Submitted | Offered):
+        if isinstance(said, Submitted):
             return name_of(said.command)
         if isinstance(said, Confirmation):
             return f"Confirmation({name_of(said.command)})"
