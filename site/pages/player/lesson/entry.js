@@ -27,10 +27,8 @@
       openedWith = code;
       const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code));
       document.body.classList.add("working");
-      await bench.appear();
-      if (!number) return;
-      history.replaceState(null, "", "#do"); // a reload returns to the exercise that the student has reached by then
-      bench.choose(bench.lesson.exercises[number - 1] ?? bench.exercise);
+      if (number) history.replaceState(null, "", "#do"); // a reload returns to the exercise that the student has reached by then
+      await bench.appear(bench.lesson.exercises[number - 1]);
     } catch (error) {
       opened = null;
       Object.assign(button.nextElementSibling, { role: "alert", textContent: lab.tr("The editor cannot be opened: {reason}", { reason: error.message }) });

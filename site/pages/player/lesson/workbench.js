@@ -36,13 +36,14 @@
       });
     }
 
-    async appear() {
+    // `wanted` is the exercise that a link names. It is shown at once, because the rest may wait for Python to start.
+    async appear(wanted) {
       await this.editor.ready;
       this.title.focus();
-      if (this.exercise) return;
+      if (this.exercise) return wanted && this.choose(wanted);
       const { lesson, work } = this;
-      this.choose(lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
-      if (work.files[MAIN] === lesson.shipped) this.showTab("handout");
+      this.choose(wanted ?? lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
+      if (!wanted && work.files[MAIN] === lesson.shipped) this.showTab("handout");
       const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
       const offered = !knowsPoints && !work.linked && await this.engine.grader.offered().catch(() => null); // Run reports a failure
