@@ -132,11 +132,11 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp
 @pytest.mark.parametrize(
     ("ignored", "stage"),
     [
-        ("request.operation == Put('x', 1)", "NoFaults"),  # before every script
+        ("request.operation == Put('x', 1)", "NoFaults"),  # before every plot
         pytest.param("request.operation == Add('x', 100)", "Retries", marks=pytest.mark.soak),  # while links are cut
     ],
 )
-def test_a_stall_in_the_middle_of_a_script_is_reported_as_the_broken_promise(ignored, stage, warm, tmp_path: Path):
+def test_a_stall_in_the_middle_of_a_plot_is_reported_as_the_broken_promise(ignored, stage, warm, tmp_path: Path):
     book = hand_in(STORE, Answer("solution"), tmp_path)
     text = book.exercise.read_text("utf-8").replace("if not self.leads:", f"if not self.leads or {ignored}:")
     book.exercise.write_text(text, "utf-8")
