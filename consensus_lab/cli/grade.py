@@ -108,9 +108,7 @@ def command(
     book = open_workbook(lesson)
     only = book.lesson.exercise_named(exercise).name if exercise else ""
     if loop["again"] or loop["debug"] or loop["step"] is not None:
-        left = (each.name for each in book.lesson.exercises if each.name not in book.done)
-        failed = next((name for name in left if (book.traces / f"{name}.case").exists()), book.next.name)
-        again(book, only or failed, loop["debug"], loop["step"], every)
+        again(book, only or first_failed(book), loop["debug"], loop["step"], every)
     counts = any(form in STRICT for form, _ in reports) if strict is None else strict
     limits: dict[str, Any] = {"only": only, "patience": timeout, "memory": memory}
     try:
@@ -135,6 +133,11 @@ def command(
         if not_kept:
             say("  " + tr("Your progress is not stored: {not_kept}", not_kept=not_kept))
     sys.exit(EXIT_CODES.get(report.status, ExitCode.FAILED))
+
+
+def first_failed(book: Workbook) -> str:
+    left = (each.name for each in book.lesson.exercises if each.name not in book.done)
+    return next((name for name in left if (book.traces / f"{name}.case").exists()), book.next.name)
 
 
 def again(book: Workbook, exercise: str, debug: bool, step: int | None, every: bool) -> NoReturn:
