@@ -136,8 +136,7 @@ def _until_last_answer(view: View) -> tuple[Decision, ...]:
     return tuple(announced)
 
 
-@lru_cache(maxsize=4)  # a `World` asks after every step, and most steps answer no client
-def _offending(model: Model, announced: tuple[Decision, ...]) -> PartVerdict | None:
+def _offending(model: Model, announced: Sequence[Decision]) -> PartVerdict | None:
     parts = parts_of(history_in(announced), model).items()
     judged = (_judged(key, operations, model) for key, operations in parts)
     return next((part for part in judged if part.ruling is HistoryRuling.VIOLATED), None)
