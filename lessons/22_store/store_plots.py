@@ -81,12 +81,14 @@ def odd_keys(run):
 
 
 def crowd(run):
-    """Many clients at once: each writes, and each reads."""
+    """Many clients at once: each writes, and each reads. Names and numbers both get a second digit."""
     yield from calls(run, "c1", Put("x", 1))
     for operation in (lambda key: Add(key, 1), Get):
         for client in run.clients[::-1]:
             run.call(client, operation(f"of {client}"))
         yield answered(run)
+    for client in ("c1", "c11", "c2"):
+        yield from calls(run, client, *[Add("x", 1)] * 12)
 
 
 def lost_replies(run, meanwhile, reads=False):

@@ -124,3 +124,16 @@ class TakesAWriteForAConfirmation(Store):
         if request_in(entry.command) and self.is_ready():
             for read in list(self.reads.values()):
                 self.finish(read, ctx)
+
+
+@bug("NoFaults")
+@dataclass
+class JoinsNameAndNumber(Store):
+    """names a request by its client and number without a separator, so request 11 of c1 is request 1 of c11"""
+
+    done: set = field(default_factory=set)
+
+    def apply_once(self, request):
+        if (name := f"{request.client}{request.number}") not in self.done:
+            self.done.add(name)
+            super().apply_once(request)
