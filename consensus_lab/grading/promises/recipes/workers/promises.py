@@ -41,9 +41,7 @@ class Ledger:
 
     tasks: dict[str, Task] = field(default_factory=dict)
     master: Session | None = None  # of the latest `choose`
-    calm: dict[Session, int] = field(
-        default_factory=dict
-    )  # the losses of a client when all last rested in this session
+    calm: dict[Session, int] = field(default_factory=dict)  # a client's losses when all last rested in this session
     losses: int = 0  # the `calm` of the master at its latest `choose`
     names: set[str] = field(default_factory=set)  # each `zk.me` so far
     outdated: set[str] = field(default_factory=set)  # the names that had been replaced when all last rested
