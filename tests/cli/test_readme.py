@@ -1,4 +1,4 @@
-"""What the README, the handouts and the site's page of commands say to type can be typed; that page lacks nothing."""
+"""What the README, the handouts and the site say to type can be typed, and the page of commands lacks nothing."""
 
 import re
 from contextlib import suppress
@@ -12,8 +12,9 @@ from tests.site.test_build import understand
 
 README = (REPO / "README.md").read_text("utf-8")
 CATALOGUE = (REPO / "site" / "pages" / "commands.md").read_text("utf-8")
-IN_README = [re.split(r" {2,}", line)[0].split() for line in re.findall(r"^consensus-lab (.+)", README, re.MULTILINE)]
-"""The words of each command, without what is said of it beside it."""
+GETTING_STARTED = (REPO / "site" / "pages" / "getting-started.md").read_text("utf-8")
+IN_README = [line.split() for line in re.findall(r"(?:^|`)consensus-lab ([^`\n]+)", README, re.MULTILINE)]
+"""The words of each command, whether it stands on a line of its own or in a sentence."""
 
 
 def in_tables(text: str) -> list[list[str]]:
@@ -21,7 +22,7 @@ def in_tables(text: str) -> list[list[str]]:
     return [line.split() for line in re.findall(r"^\| `consensus-lab ([^`]+)`", text, re.MULTILINE)]
 
 
-@pytest.mark.parametrize("words", IN_README + in_tables(CATALOGUE), ids=" ".join)
+@pytest.mark.parametrize("words", IN_README + in_tables(GETTING_STARTED) + in_tables(CATALOGUE), ids=" ".join)
 def test_every_command_that_is_shown_is_one_that_the_command_line_has(words, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     understand(main, words)

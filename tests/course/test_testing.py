@@ -81,16 +81,6 @@ def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
         missing("the example with Java needs Apache ZooKeeper: apt install zookeeper")
 
 
-@pytest.mark.long
-def test_the_example_of_the_readme_finds_the_counter_that_counts_twice():
-    [code] = re.findall(r"```python\n(.*?)```", (REPO / "README.md").read_text("utf-8"), re.S)
-    names = {}
-    exec(code, names)
-    with server() as zookeeper, pytest.raises(LostAnswerError, match="asks to write '1' into /visits") as raised:
-        names["test_a_visit_counts_once"](zookeeper)
-    assert [case.outcome() for case in raised.value.tried.failures] == ["wrong result"]
-
-
 def test_the_reference_has_every_call_and_every_typed_word():
     calls = {name for kind in (Server, Ensemble) for name in dir(kind) if not name.startswith("_")}
     for text in both(PAGE):

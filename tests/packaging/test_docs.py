@@ -97,7 +97,7 @@ def test_every_figure_in_the_readme_is_on_the_page_of_measurements():
     figure = re.compile(r"\d+(?:[.,]\d+)+")
     quoted = set(figure.findall(read(README).partition("\n## Speed\n")[2].partition("\n## ")[0]))
     assert quoted
-    assert quoted - set(figure.findall(read(PAGES / "measurements.md"))) <= {"3.8"}  # the version of Apache's server
+    assert quoted - set(figure.findall(read(PAGES / "measurements.md"))) == set()
 
 
 def test_the_server_knows_every_setting_in_the_examples_of_its_page(tmp_path):
