@@ -33,7 +33,7 @@ ELSEWHERE = {
 def excerpt(name: str, path: str) -> str:
     """Code as a fenced block titled by its file. If it answers an exercise, it is folded, and links to the exercise."""
     file, found = located(name, path)
-    code = with_translated_comments(DOCSTRING.sub(_refilled, dedent(inspect.getsource(found)).rstrip()))
+    code = with_translated_comments(DOCSTRING.sub(_refilled, source_of(found)))
     block = f'```python title="{file}"\n{code}\n```'
     functions = list(filter(inspect.isfunction, (found, *vars(found).values())))
     for page, number, exercise, originals in _exercises():
@@ -43,6 +43,11 @@ def excerpt(name: str, path: str) -> str:
             folded = f"<details markdown>\n<summary>{tr('Show the code')}</summary>\n\n{block}\n\n</details>"
             return f'<div class="write-first" markdown>\n\n{words}\n\n{folded}\n\n</div>'
     return block
+
+
+def source_of(found: Any) -> str:
+    """The code of a function, or of a class without the part that only screens use."""
+    return dedent(inspect.getsource(found)).partition("# -- for screens and checks")[0].rstrip()
 
 
 @cache

@@ -1,11 +1,9 @@
 """Finds the comments and docstrings of the code that the pages show."""
 
-import inspect
 from collections.abc import Iterator
-from textwrap import dedent
 
 from consensus_lab.language.comments import with_translated_comments
-from consensus_lab.site.excerpts import located
+from consensus_lab.site.excerpts import located, source_of
 from consensus_lab.site.pages import MARKER
 from tests.sentences.english import SITE, Sentence
 
@@ -18,7 +16,7 @@ def shown_code() -> list[list[str]]:
 
 def of_excerpts() -> Iterator[Sentence]:
     for name, path in shown_code():
-        yield from (Sentence(text, path) for text in _comments(dedent(inspect.getsource(located(name, path)[1]))))
+        yield from (Sentence(text, path) for text in _comments(source_of(located(name, path)[1])))
 
 
 def _comments(code: str) -> list[str]:

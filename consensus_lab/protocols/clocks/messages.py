@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.protocols.labels import shown
 
 
 @message
@@ -30,9 +31,6 @@ class Stamped:
         """No two commands have the same stamp: if the times are equal, the names decide."""
         return self.time, self.origin
 
-    def on_arrow(self) -> str:
-        return f"Stamped {in_short(self.command)} @{self.time}.{self.origin}"
-
 
 @message
 class Reached:
@@ -41,6 +39,12 @@ class Reached:
     time: int
 
 
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+
 def in_short(command: Deposit | Double) -> str:
     """A command as the board writes it."""
     return f"{command.amount:+}" if isinstance(command, Deposit) else "*2"
+
+
+shown(Stamped, on_arrow=lambda stamped: f"Stamped {in_short(stamped.command)} @{stamped.time}.{stamped.origin}")

@@ -13,9 +13,6 @@ from consensus_lab.protocols.clocks.messages import Deposit, Double, Stamped
 class Replica(Process):
     """`met` has each command with the time at which this replica got it. `log` has those that it has run."""
 
-    role: ClassVar[str] = "replica"
-    key_fields: ClassVar[tuple[str, ...]] = ("clock", "balance")
-
     others: frozenset[Address]
     clock: int = 0
     balance: int = 100
@@ -53,3 +50,8 @@ class Replica(Process):
         self.balance = self.balance + command.amount if isinstance(command, Deposit) else 2 * self.balance
         self.log += (stamped,)
         ctx.decide(self.balance)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "replica"
+    key_fields: ClassVar[tuple[str, ...]] = ("clock", "balance")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.protocols.labels import shown
 
 
 @message
@@ -61,18 +62,12 @@ class Put:
 
     version: Version
 
-    def on_arrow(self) -> str:
-        return f"Put {self.version.value}"
-
 
 @message
 class Kept:
     """Copy to copy: your version, or a newer one, is on my disk."""
 
     version: Version
-
-    def on_arrow(self) -> str:
-        return f"Kept {self.version.value}"
 
 
 @message
@@ -86,9 +81,6 @@ class Have:
 
     version: Version
 
-    def on_arrow(self) -> str:
-        return f"Have {self.version.value}"
-
 
 # -- timers -----------------------------------------------------------------------------------------------------------
 
@@ -96,3 +88,10 @@ class Have:
 @message
 class OtherOverdue:
     """Timer of a copy: the other one has not answered."""
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(Put, on_arrow=lambda put: f"Put {put.version.value}")
+shown(Kept, on_arrow=lambda kept: f"Kept {kept.version.value}")
+shown(Have, on_arrow=lambda have: f"Have {have.version.value}")

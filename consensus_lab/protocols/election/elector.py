@@ -40,8 +40,6 @@ SETTLED = (State.FOLLOWING, State.LEADING, State.OBSERVING)
 class Elector(Process):
     """Fast leader election. Apache ZooKeeper 3.9, FastLeaderElection."""
 
-    board_fields = ("proposal", "logical_clock", "finalizing")  # a step that changes one is never folded away
-
     sid: int
     quorum: Quorum  # its members vote; all other servers are observers
     weightless: frozenset[Address]  # voters of weight 0, which cannot win
@@ -54,30 +52,6 @@ class Elector(Process):
     out_of_election: dict[Address, Notification] = field(default_factory=dict)  # from servers that have a leader
     finalizing: bool = False  # whether a quorum supports its vote, and it waits for a better one
     timeout: float = SHORTEST_TIMEOUT  # seconds without news until it repeats its vote
-
-    @property
-    def candidate(self) -> Address:
-        """The address of the server that it votes for."""
-        return address_of(self.proposal.sid)
-
-    def has_data(self) -> bool:
-        """Whether it has a history. One that the cast gave it is in no record, and so outlives a lost disk."""
-        return self.initial_vote()[:2] > (0, (0, 0))
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state is State.LOOKING and self.proposal != NOBODY:
-            supporters = self.supporters(self.my_notification(), self.recvset)
-            yield Awaited(f"votes for {self.candidate}", self.quorum, frozenset(supporters))
-
-    # -- the server that inherits from Elector defines these methods ---------------------------------------------------
-
-    def initial_vote(self) -> Vote:
-        """The vote for itself: currentEpoch, last logged zxid, sid. An observer's vote is NOBODY."""
-        raise NotImplementedError(f"{type(self).__name__} must define initial_vote")
-
-    def take_office(self, ctx: Context) -> None:
-        """Do what follows the election. `state` and `leader` say how it ended."""
-        raise NotImplementedError(f"{type(self).__name__} must define take_office")
 
     # -- the server calls these methods --------------------------------------------------------------------------------
 
@@ -272,3 +246,31 @@ class Elector(Process):
         """Tell a server that is looking who leads."""
         if heard.state is State.LOOKING and self.has_vote(ctx):
             ctx.reply(Notification(self.state, self.current, self.logical_clock))
+
+    # -- the server that inherits from Elector defines these methods ---------------------------------------------------
+
+    def initial_vote(self) -> Vote:
+        """The vote for itself: currentEpoch, last logged zxid, sid. An observer's vote is NOBODY."""
+        raise NotImplementedError(f"{type(self).__name__} must define initial_vote")
+
+    def take_office(self, ctx: Context) -> None:
+        """Do what follows the election. `state` and `leader` say how it ended."""
+        raise NotImplementedError(f"{type(self).__name__} must define take_office")
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    board_fields = ("proposal", "logical_clock", "finalizing")  # a step that changes one is never folded away
+
+    @property
+    def candidate(self) -> Address:
+        """The address of the server that it votes for."""
+        return address_of(self.proposal.sid)
+
+    def has_data(self) -> bool:
+        """Whether it has a history. One that the cast gave it is in no record, and so outlives a lost disk."""
+        return self.initial_vote()[:2] > (0, (0, 0))
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state is State.LOOKING and self.proposal != NOBODY:
+            supporters = self.supporters(self.my_notification(), self.recvset)
+            yield Awaited(f"votes for {self.candidate}", self.quorum, frozenset(supporters))

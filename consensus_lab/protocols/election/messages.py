@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from consensus_lab.kernel import Address, message
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.labels import shown
 
 
 class State(Enum):
@@ -53,10 +54,6 @@ class Vote(NamedTuple):
     sid: int  # the number of the server
 
     @property
-    def key_fields(self) -> tuple[str, ...]:
-        return ("candidate", "zxid")
-
-    @property
     def candidate(self) -> Address:
         """The address of the server."""
         return address_of(self.sid)
@@ -82,19 +79,9 @@ class Notification:
     FastLeaderElection.Notification.
     """
 
-    key_fields = ("vote",)
-
     state: State
     vote: Vote
     election_epoch: int  # the round: the sender's logical clock
-
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        epoch, zxid, node = self.vote.peer_epoch, "{}.{}".format(*self.vote.zxid), self.vote.candidate
-        if self.state is not State.LOOKING:
-            return tr("{node} leads", node=node)
-        vote = tr("who leads?") if self.vote == NOBODY else tr("vote {node}", node=node)
-        return f"{vote} ({tr('epoch {number}', number=epoch)}, {zxid})" if epoch > 0 else vote
 
 
 @message
@@ -103,8 +90,6 @@ class Elected:
 
     Apache ZooKeeper 3.9, FastLeaderElection.leaveInstance.
     """
-
-    key_fields = ("leader",)
 
     leader: Address
     election_epoch: int
@@ -122,19 +107,12 @@ class Follow:
 
     connection: int
 
-    def on_arrow(self) -> str:
-        return "Follow"
-
 
 @message
 class Welcome:
     """Leader to learner: I lead, and have accepted you. Apache ZooKeeper 3.9, Leader.LearnerCnxAcceptor."""
 
     connection: int
-
-    def on_arrow(self) -> str:
-        """Its label on the board. The number of the connection would be taken for a server or a round."""
-        return "Welcome"
 
 
 @message
@@ -183,3 +161,23 @@ class InitLimit:
 
     Apache ZooKeeper 3.9, QuorumPeer.initLimit.
     """
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+
+def _label(notification: Notification) -> str:
+    vote = notification.vote
+    epoch, zxid, node = vote.peer_epoch, "{}.{}".format(*vote.zxid), vote.candidate
+    if notification.state is not State.LOOKING:
+        return tr("{node} leads", node=node)
+    text = tr("who leads?") if vote == NOBODY else tr("vote {node}", node=node)
+    return f"{text} ({tr('epoch {number}', number=epoch)}, {zxid})" if epoch > 0 else text
+
+
+shown(Vote, key_fields=("candidate", "zxid"))
+shown(Notification, key_fields=("vote",), on_arrow=_label)
+shown(Elected, key_fields=("leader",))
+# The number of a connection would be taken for a server or a round.
+shown(Follow, on_arrow=lambda _: "Follow")
+shown(Welcome, on_arrow=lambda _: "Welcome")

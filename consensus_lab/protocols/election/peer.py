@@ -10,7 +10,6 @@ A learner numbers its connections, and ignores messages of earlier ones. In ZooK
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, Disconnected, Recovered, Start, upon
 from consensus_lab.protocols.election.elector import Elector
@@ -40,9 +39,6 @@ class Peer(Elector):
 
     The contents of its disk are configuration here, because an election writes nothing.
     """
-
-    role: ClassVar[str] = "server"
-    key_fields = ("state", "candidate", "leader", "last_zxid")
 
     current_epoch: int = field(kw_only=True)  # the epoch of the last leader whose history it has taken over
     accepted_epoch: int = field(kw_only=True)  # the latest epoch that a leader has proposed to it; votes do not use it
@@ -152,3 +148,8 @@ class Peer(Elector):
         self.learners -= {ctx.sender}
         if self.established and not self.quorum.reached(self.learners):
             self.give_up(LeaderLost(), ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "server"
+    key_fields = ("state", "candidate", "leader", "last_zxid")

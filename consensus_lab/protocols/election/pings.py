@@ -13,6 +13,7 @@ from consensus_lab.kernel import Address, Context, Disconnected, Process, messag
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import Closed, LeaderLost, State, Welcome
 from consensus_lab.protocols.election.peer import LEARNING, Peer
+from consensus_lab.protocols.labels import shown
 
 PING_EVERY = 1.0  # seconds: half of tickTime
 SYNC_LIMIT = 10.0  # seconds: syncLimit ticks
@@ -22,14 +23,10 @@ SYNC_LIMIT = 10.0  # seconds: syncLimit ticks
 class Ping:
     """Leader to learner, and back: I am still here. Apache ZooKeeper 3.9, LearnerHandler.ping."""
 
-    heartbeat = True
-
 
 @message
 class Tick:
     """Timer of a leader: it is time to ping. Apache ZooKeeper 3.9, Leader.lead."""
-
-    heartbeat = True
 
 
 @message
@@ -37,9 +34,6 @@ class ReadTimeout:
     """Timer: no ping has come from this leader or learner. Apache ZooKeeper 3.9, QuorumPeer.syncLimit."""
 
     peer: Address
-
-    def on_clock(self, process: Any) -> str:
-        return tr("the timeout for {node}", node=self.peer)
 
 
 class PingingPeer(Peer):
@@ -111,3 +105,9 @@ def with_pings(peer: Process, ctx: Context) -> None:
 @cache
 def _pinging(kind: Any) -> type[Peer]:
     return type(kind.__name__, (PingingPeer, kind), {"__module__": kind.__module__})
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(Ping, Tick, heartbeat=True)
+shown(ReadTimeout, on_clock=lambda silence, _: tr("the timeout for {node}", node=silence.peer))

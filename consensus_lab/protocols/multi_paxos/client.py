@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address, Context, Process, upon
 from consensus_lab.protocols.multi_paxos.key_value import Operation
@@ -26,9 +26,6 @@ class Client(Process):
 
     It announces its calls and their results as decisions. Together they are the history that must be linearizable.
     """
-
-    role: ClassVar[str] = "client"
-    key_fields = ("request",)
 
     servers: tuple[Address, ...]
     number: int = 0  # the number of its last request
@@ -92,3 +89,8 @@ class Client(Process):
             self.number = record.number
         else:
             super().restore(record)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "client"
+    key_fields = ("request",)

@@ -49,12 +49,6 @@ class Leader(Acceptor, Replica):
     proposals: dict[int, Accept] = field(default_factory=dict)  # its proposals that are not chosen yet
     voters: dict[int, frozenset[Address]] = field(default_factory=dict)  # the servers that have accepted each of them
 
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state is State.PREPARING:
-            yield Awaited(f"promises for {brief(self.ballot)}", self.quorum, frozenset(self.promises))
-        for slot in sorted(self.proposals):
-            yield Awaited(f"votes in slot {slot}", self.quorum, self.voters.get(slot, frozenset()))
-
     def others(self, ctx: Context) -> frozenset[Address]:
         """All servers except this one."""
         return self.quorum.members - {ctx.me}
@@ -160,3 +154,11 @@ class Leader(Acceptor, Replica):
         """Stop leading, because another server has a higher ballot. It will find the proposals that are not chosen."""
         self.state = State.FOLLOWING
         self.promises, self.proposals, self.voters = {}, {}, {}
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state is State.PREPARING:
+            yield Awaited(f"promises for {brief(self.ballot)}", self.quorum, frozenset(self.promises))
+        for slot in sorted(self.proposals):
+            yield Awaited(f"votes in slot {slot}", self.quorum, self.voters.get(slot, frozenset()))

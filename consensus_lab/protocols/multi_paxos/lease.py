@@ -35,8 +35,6 @@ class LeaseServer(ReadIndexServer):
     Gray and Cheriton (1989); Chandra, Griesemer and Redstone, Paxos Made Live (2007), section 5.2.
     """
 
-    key_fields = (*ReadIndexServer.key_fields, "leased")
-
     ended: int = 0  # the latest round whose lease has ended
     granted: bool = False  # whether it has granted a lease that has not ended
 
@@ -52,11 +50,6 @@ class LeaseServer(ReadIndexServer):
     def holds_lease(self) -> bool:
         """Whether a quorum has confirmed a round whose lease has not ended."""
         return self.is_confirmed(self.ended + 1)
-
-    @property
-    def leased(self) -> bool:
-        """Whether it leads with a lease, for screens."""
-        return self.leads and self.holds_lease()
 
     @upon(HeartbeatDue, when=State.LEADING)
     def beat(self, due: HeartbeatDue, ctx: Context) -> None:
@@ -114,3 +107,12 @@ class LeaseServer(ReadIndexServer):
         """
         super().begin_again(recovered, ctx)
         self.grant(ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    key_fields = (*ReadIndexServer.key_fields, "leased")
+
+    @property
+    def leased(self) -> bool:
+        """Whether it leads with a lease."""
+        return self.leads and self.holds_lease()

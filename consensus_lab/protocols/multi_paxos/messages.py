@@ -12,6 +12,7 @@ from typing import Any
 from consensus_lab.kernel import Address, message
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.labels import shown
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put
 from consensus_lab.protocols.paxos.messages import BOTTOM, Ballot, Nack
 
@@ -44,14 +45,9 @@ class Request:
     (2015), section 2.
     """
 
-    key_fields = ("operation",)
-
     client: Address
     number: int
     operation: Operation
-
-    def on_arrow(self) -> str:
-        return f"Request {in_short(self)}"
 
 
 @message
@@ -61,22 +57,15 @@ class Reply:
     Van Renesse and Altinbuken (2015), section 2.
     """
 
-    key_fields = ("result",)
-
     client: Address
     number: int
     result: Any
     slot: int
 
-    def on_arrow(self) -> str:
-        return "Reply"
-
 
 @message
 class Redirect:
     """Server to client: I do not lead; ask this server. Ongaro (2014), section 6.2."""
-
-    key_fields = ("leader",)
 
     number: int
     leader: Address
@@ -106,8 +95,6 @@ class Prepare:
     3.
     """
 
-    key_fields = ("ballot",)
-
     ballot: Ballot
     from_slot: int
 
@@ -119,16 +106,10 @@ class Accept:
     As a record: the acceptor has accepted it. Lamport (2001), section 2.2, phase 2(a), and section 3.
     """
 
-    key_fields = ("ballot", "slot", "command")
-    for_one_slot = True
-
     ballot: Ballot
     slot: int
     command: Command
     committed: int
-
-    def on_arrow(self) -> str:
-        return f"Accept {in_short(self.command)} ({_where(self.slot, self.ballot)})"
 
 
 @message
@@ -137,8 +118,6 @@ class Snapshot:
 
     Chandra, Griesemer and Redstone (2007), section 5.5.
     """
-
-    key_fields = ("slot",)
 
     slot: int
     store: tuple[tuple[str, Any], ...]
@@ -151,8 +130,6 @@ class Promise:
 
     It contains a snapshot if that replaces some of the votes. Lamport (2001), section 2.2, phase 1(b), and section 3.
     """
-
-    key_fields = ("ballot",)
 
     ballot: Ballot
     votes: tuple[Accept, ...]
@@ -169,13 +146,8 @@ class Accepted:
     Lamport (2001), section 2.2, phase 2(b), and section 3.
     """
 
-    for_one_slot = True
-
     ballot: Ballot
     slot: int
-
-    def on_arrow(self) -> str:
-        return f"Accepted ({_where(self.slot, self.ballot)})"
 
 
 @message
@@ -185,13 +157,8 @@ class Commit:
     Van Renesse and Altinbuken (2015), section 2.
     """
 
-    heartbeat = True
-
     ballot: Ballot
     committed: int
-
-    def on_arrow(self) -> str:
-        return f"Commit ({_where(self.committed, self.ballot)})"
 
 
 @message
@@ -211,8 +178,6 @@ class Decisions:
     Chandra, Griesemer and Redstone (2007), section 4.2.
     """
 
-    key_fields = ("from_slot",)
-
     from_slot: int
     commands: tuple[Command, ...]
     committed: int
@@ -225,26 +190,16 @@ class Decisions:
 class Confirm:
     """Leader to server: do I still lead? Rounds are numbered. Ongaro (2014), section 6.4."""
 
-    heartbeat = True
-
     ballot: Ballot
     round: int
-
-    def on_arrow(self) -> str:
-        return f"Confirm {brief(self.ballot)}"
 
 
 @message
 class Confirmed:
     """Server to leader: I have promised no higher ballot. Ongaro (2014), section 6.4."""
 
-    heartbeat = True
-
     ballot: Ballot
     round: int
-
-    def on_arrow(self) -> str:
-        return f"Confirmed {brief(self.ballot)}"
 
 
 # -- announced as decisions -------------------------------------------------------------------------------------------
@@ -293,8 +248,6 @@ class Returned:
 class HeartbeatDue:
     """Timer of a leader: send a heartbeat, and repeat proposals without an answer. Ongaro (2014), section 3.4."""
 
-    heartbeat = True
-
 
 @message
 class LeaderSilent:
@@ -313,8 +266,6 @@ class LeaseEnds:
     Chandra, Griesemer and Redstone (2007), section 5.2.
     """
 
-    heartbeat = True
-
     round: int
 
 
@@ -326,7 +277,7 @@ class GrantEnds:
     """
 
 
-# -- on the board ------------------------------------------------------------------------------------------------------
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
 
 
 def in_short(command: Any) -> str:
@@ -345,3 +296,19 @@ def in_short(command: Any) -> str:
 
 def _where(slot: int, ballot: Ballot) -> str:
     return f"{tr('slot {slot}', slot=slot)}, {brief(ballot)}" if slot else brief(ballot)
+
+
+shown(Request, key_fields=("operation",), on_arrow=lambda request: f"Request {in_short(request)}")
+shown(Reply, key_fields=("result",), on_arrow=lambda _: "Reply")
+shown(Redirect, key_fields=("leader",))
+shown(Prepare, Promise, key_fields=("ballot",))
+shown(Accept, Accepted, for_one_slot=True)
+shown(Accept, key_fields=("ballot", "slot", "command"))
+shown(Accept, on_arrow=lambda accept: f"Accept {in_short(accept.command)} ({_where(accept.slot, accept.ballot)})")
+shown(Accepted, on_arrow=lambda accepted: f"Accepted ({_where(accepted.slot, accepted.ballot)})")
+shown(Snapshot, key_fields=("slot",))
+shown(Commit, on_arrow=lambda commit: f"Commit ({_where(commit.committed, commit.ballot)})")
+shown(Decisions, key_fields=("from_slot",))
+shown(Confirm, on_arrow=lambda confirm: f"Confirm {brief(confirm.ballot)}")
+shown(Confirmed, on_arrow=lambda confirmed: f"Confirmed {brief(confirmed.ballot)}")
+shown(Commit, Confirm, Confirmed, HeartbeatDue, LeaseEnds, heartbeat=True)

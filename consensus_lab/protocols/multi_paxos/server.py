@@ -33,9 +33,6 @@ class Server(Leader):
     none.
     """
 
-    role: ClassVar[str] = "server"
-    key_fields: ClassVar[tuple[str, ...]] = ("state", "promised", "decisions")
-
     first: Address  # who leads at first
     waiting: dict[Request, Address] = field(default_factory=dict)  # clients that wait for the answer to a request
     overdue: int = 0  # proposals below this slot have waited since the last heartbeat
@@ -160,3 +157,8 @@ class Server(Leader):
         client = self.waiting.pop(request, None)
         if client is not None and reply.number == request.number:
             ctx.send(client, reply)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "server"
+    key_fields: ClassVar[tuple[str, ...]] = ("state", "promised", "decisions")

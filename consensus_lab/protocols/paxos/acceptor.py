@@ -14,9 +14,6 @@ from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Accepted, Bal
 class Acceptor(Process):
     """Paxos, an acceptor. Lamport, Paxos Made Simple (2001), section 2.2, phases 1(b) and 2(b)."""
 
-    role: ClassVar[str] = "acceptor"
-    key_fields: ClassVar[tuple[str, ...]] = ("promised", "accepted")
-
     learners: frozenset[Address]  # the learners that it tells of its votes
     nacks: bool  # whether it answers a request that it refuses
     promised: Ballot = BOTTOM  # it takes part in no ballot below this one
@@ -59,3 +56,8 @@ class Acceptor(Process):
         self.promised = record.ballot
         if isinstance(record, Accept):
             self.accepted = record
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "acceptor"
+    key_fields: ClassVar[tuple[str, ...]] = ("promised", "accepted")

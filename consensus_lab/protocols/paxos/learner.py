@@ -22,20 +22,12 @@ class Learner(Process):
     learner.
     """
 
-    role: ClassVar[str] = "learner"
-    key_fields: ClassVar[tuple[str, ...]] = ("chosen", "votes")
-
     accept_quorum: Quorum  # the votes of such a quorum for one ballot choose its value
     audience: frozenset[Address]  # learners that this one tells
     proposers: tuple[Address, ...]  # the proposers that it may ask
     votes: dict[Accepted, frozenset[Address]] = field(default_factory=dict)  # the acceptors of each proposal
     chosen: Any = None
     next: int = 0  # index of the proposer that it asks next
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.chosen is None:
-            for proposal, voters in self.votes.items():
-                yield Awaited(f"votes for {brief(proposal)}", self.accept_quorum, voters)
 
     @upon(Accepted)
     def count_vote(self, accepted: Accepted, ctx: Context) -> None:
@@ -80,3 +72,13 @@ class Learner(Process):
         ctx.send(self.proposers[self.next], Inquire())
         self.next = (self.next + 1) % len(self.proposers)
         ctx.set_timer(NothingLearned(), *LEARN_WITHIN)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "learner"
+    key_fields: ClassVar[tuple[str, ...]] = ("chosen", "votes")
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.chosen is None:
+            for proposal, voters in self.votes.items():
+                yield Awaited(f"votes for {brief(proposal)}", self.accept_quorum, voters)

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import Address, message
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.labels import shown
 
 
 class Ballot(NamedTuple):
@@ -40,13 +41,6 @@ class State(Enum):
     PREPARING = "preparing"  # phase 1: it asks for promises
     PROPOSING = "proposing"  # phase 2: it asks for votes
     DONE = "done"  # it knows the chosen value
-
-
-def _label(sent: Any) -> str:
-    """For the board. In Paxos Commit the value is the set of participants that have voted yes."""
-    if not isinstance(value := getattr(getattr(sent, "accepted", sent), "value", None), frozenset):
-        return message_text(sent)
-    return f"{type(sent).__name__} ({tr('yes')}: {' '.join(sorted(value)) or tr('nobody')})"
 
 
 # -- the client and its answer ----------------------------------------------------------------------------------------
@@ -91,7 +85,6 @@ class Accept:
 
     ballot: Ballot
     value: Any
-    on_arrow = _label
 
 
 @message
@@ -103,7 +96,6 @@ class Promise:
 
     ballot: Ballot
     accepted: Accept | None
-    on_arrow = _label
 
 
 @message
@@ -116,9 +108,6 @@ class Nack:
     ballot: Ballot
     promised: Ballot
 
-    def on_arrow(self) -> str:
-        return f"Nack {brief(self.ballot)} ({tr('promised')} {brief(self.promised)})"
-
 
 # -- phase 2 and learning ---------------------------------------------------------------------------------------------
 
@@ -129,7 +118,6 @@ class Accepted:
 
     ballot: Ballot
     value: Any
-    on_arrow = _label
 
 
 @message
@@ -164,3 +152,19 @@ class Overdue:
 @message
 class NothingLearned:
     """Timer of a learner: it has not learned the value yet. Lamport (2001), section 2.3."""
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+
+def _label(sent: Accept | Promise | Accepted, value: Any) -> str:
+    """In Paxos Commit the value is the set of participants that have voted yes."""
+    if not isinstance(value, frozenset):
+        return message_text(sent)
+    return f"{type(sent).__name__} ({tr('yes')}: {' '.join(sorted(value)) or tr('nobody')})"
+
+
+shown(Accept, on_arrow=lambda accept: _label(accept, accept.value))
+shown(Promise, on_arrow=lambda promise: _label(promise, getattr(promise.accepted, "value", None)))
+shown(Accepted, on_arrow=lambda accepted: _label(accepted, accepted.value))
+shown(Nack, on_arrow=lambda nack: f"Nack {brief(nack.ballot)} ({tr('promised')} {brief(nack.promised)})")

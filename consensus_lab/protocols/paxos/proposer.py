@@ -36,9 +36,6 @@ class Proposer(Process):
     ballots soon succeeds.
     """
 
-    role: ClassVar[str] = "proposer"
-    key_fields: ClassVar[tuple[str, ...]] = ("state", "ballot", "promises")
-
     promise_quorum: Quorum  # its promises allow a proposal
     state: State = State.IDLE
     value: Any = None  # the value that its client wants
@@ -49,15 +46,6 @@ class Proposer(Process):
     tries: int = 0
     waiting: frozenset[Address] = frozenset()  # clients that wait for an answer
     chosen: Any = None
-
-    @property
-    def leads(self) -> bool:
-        """Whether it has a ballot under way. Several proposers may lead at the same time."""
-        return self.state in (State.PREPARING, State.PROPOSING)
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state in (State.PREPARING, State.PROPOSING):  # once complete, a screen shows where quorums meet
-            yield Awaited(f"promises for {brief(self.ballot)}", self.promise_quorum, frozenset(self.promises))
 
     # -- phase 1 ------------------------------------------------------------------------------------------------------
 
@@ -162,3 +150,17 @@ class Proposer(Process):
             self.ballot = record.ballot
         else:
             super().restore(record)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "proposer"
+    key_fields: ClassVar[tuple[str, ...]] = ("state", "ballot", "promises")
+
+    @property
+    def leads(self) -> bool:
+        """Whether it has a ballot under way. Several proposers may lead at the same time."""
+        return self.state in (State.PREPARING, State.PROPOSING)
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state in (State.PREPARING, State.PROPOSING):  # once complete, a screen shows where quorums meet
+            yield Awaited(f"promises for {brief(self.ballot)}", self.promise_quorum, frozenset(self.promises))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, ClassVar, cast
+from typing import Any, cast
 
 from consensus_lab.kernel import Context, upon
 from consensus_lab.kernel.display import Awaited
@@ -21,13 +21,6 @@ class Server(Proposer, Acceptor, Learner):
 
     A message from one role to another goes to the server itself. The three roles share their state.
     """
-
-    role: ClassVar[str] = "server"
-    key_fields = ("state", "ballot", "promised", "accepted", "chosen")
-
-    def waits_for(self) -> Iterator[Awaited]:
-        yield from Proposer.waits_for(self)
-        yield from Learner.waits_for(self)
 
     def next_ballot(self, ctx: Context) -> Ballot:
         """A ballot that is also higher than what this server has promised to others."""
@@ -51,6 +44,15 @@ class Server(Proposer, Acceptor, Learner):
         ctx.set_timer(NothingLearned(), *LEARN_WITHIN)
         if self.state is State.IDLE:
             self.prepare(ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "server"
+    key_fields = ("state", "ballot", "promised", "accepted", "chosen")
+
+    def waits_for(self) -> Iterator[Awaited]:
+        yield from Proposer.waits_for(self)
+        yield from Learner.waits_for(self)
 
 
 def server_of(*kinds: type[Proposer | Acceptor | Learner]) -> type[Server]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, Process, message, upon
 from consensus_lab.protocols.replicated_log.messages import Submit
@@ -54,9 +53,6 @@ class Client(Process):
     luck.
     """
 
-    role: ClassVar[str] = "client"
-    key_fields = ("tried",)
-
     servers: tuple[Address, ...]
     letter: str
     repeats: bool
@@ -101,3 +97,8 @@ class Client(Process):
             self.wanted, self.tried = self.wanted - 1, ()
             if self.wanted:
                 self.submit(Unconfirmed(), ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "client"
+    key_fields = ("tried",)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import Any
 
 from consensus_lab.kernel import Address, Context, Process, Recovered, upon
 from consensus_lab.kernel.display import Awaited, everyone
@@ -48,9 +48,6 @@ class Coordinator(Process):
     does not answer must have crashed.
     """
 
-    role: ClassVar[str] = "coordinator"
-    key_fields = ("state", "votes", "prepared")
-
     participants: frozenset[Address]
     state: State = State.INIT
     tx: str = ""  # once it is on disk
@@ -58,18 +55,6 @@ class Coordinator(Process):
     prepared: frozenset[Address] = frozenset()  # who has acknowledged PreCommit
     verdict: Verdict | None = None
     informed: frozenset[Address] = frozenset()  # those that voted no or have acknowledged the decision
-
-    @property
-    def leads(self) -> bool:
-        """Always true: no other node takes the coordinator's place."""
-        return True
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state is State.WAIT:
-            yield Awaited("votes", everyone(self.participants), self.votes, timeout_ends=True)
-        elif self.state is State.PRECOMMIT:
-            participants = everyone(self.participants)
-            yield Awaited("acknowledgements of PreCommit", participants, self.prepared, timeout_ends=True)
 
     # -- phase 1: canCommit --------------------------------------------------------------------------------------------
 
@@ -218,3 +203,20 @@ class Coordinator(Process):
                 self.verdict = record
             case End():
                 self.state = State.DONE
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "coordinator"
+    key_fields = ("state", "votes", "prepared")
+
+    @property
+    def leads(self) -> bool:
+        """Always true: no other node takes the coordinator's place."""
+        return True
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state is State.WAIT:
+            yield Awaited("votes", everyone(self.participants), self.votes, timeout_ends=True)
+        elif self.state is State.PRECOMMIT:
+            participants = everyone(self.participants)
+            yield Awaited("acknowledgements of PreCommit", participants, self.prepared, timeout_ends=True)

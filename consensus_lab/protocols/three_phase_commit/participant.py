@@ -49,10 +49,6 @@ class Participant(Process):
     This is right as long as silence means a crash, and wrong if messages are lost.
     """
 
-    role: ClassVar[str] = "participant"
-    key_fields = ("state", "lock")
-    promise: ClassVar[type] = Promised
-
     coordinator: Address
     tx: str
     willing: bool
@@ -61,12 +57,6 @@ class Participant(Process):
     value: str = "old"
     undo: str | None = None
     lock: str | None = None  # the transaction that holds the resource
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state in (State.READY, State.PRECOMMIT):
-            yield Awaited("the decision", everyone({self.coordinator}), timeout_ends=True)
-        elif self.state is State.RECOVERING:
-            yield Awaited("the decision", everyone({self.coordinator}), also_asks=self.peers)
 
     # -- phase 1: canCommit --------------------------------------------------------------------------------------------
 
@@ -229,3 +219,15 @@ class Participant(Process):
             case Abort():
                 self.value = self.value if self.undo is None else self.undo
                 self.state, self.undo, self.lock = State.ABORT, None, None
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "participant"
+    key_fields = ("state", "lock")
+    promise: ClassVar[type] = Promised
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state in (State.READY, State.PRECOMMIT):
+            yield Awaited("the decision", everyone({self.coordinator}), timeout_ends=True)
+        elif self.state is State.RECOVERING:
+            yield Awaited("the decision", everyone({self.coordinator}), also_asks=self.peers)

@@ -57,11 +57,6 @@ class TerminatingParticipant(Participant):
     reports: dict[Address, State] = field(default_factory=dict)  # for the backup: the state of each
     awaited: frozenset[Address] = frozenset()  # for the backup: who has not acknowledged PreCommit
 
-    @property
-    def leads(self) -> bool:
-        """Whether this participant is the backup."""
-        return self.part is Part.BACKUP
-
     # -- election ------------------------------------------------------------------------------------------------------
 
     def abort_alone(self, overdue: PreCommitOverdue, ctx: Context) -> None:
@@ -202,3 +197,10 @@ class TerminatingParticipant(Participant):
         if self.part is Part.BACKUP:
             ctx.broadcast(self.peers, verdict)
         self.retire(ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    @property
+    def leads(self) -> bool:
+        """Whether this participant is the backup."""
+        return self.part is Part.BACKUP

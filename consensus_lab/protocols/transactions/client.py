@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, upon
 from consensus_lab.protocols.transactions.messages import (
@@ -25,8 +24,6 @@ END_WITHIN = 30.0
 @dataclass
 class Client(Process):
     """`sent` counts the statements that have left. `seen` has the answers to the reads."""
-
-    role: ClassVar[str] = "transaction"
 
     store: Address
     program: Program
@@ -79,3 +76,7 @@ class Client(Process):
         self.outcome = outcome
         ctx.cancel_timer(Overdue())
         ctx.decide(outcome)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "transaction"

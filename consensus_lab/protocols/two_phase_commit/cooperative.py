@@ -21,9 +21,6 @@ class CooperativeParticipant(Participant):
 
     peers: frozenset[Address] = field(kw_only=True)
 
-    def waits_for(self) -> Iterator[Awaited]:
-        return (awaited._replace(also_asks=self.peers) for awaited in super().waits_for())
-
     def ask(self, request: DecisionRequest, ctx: Context) -> None:
         ctx.broadcast(self.peers | {self.coordinator}, request)
 
@@ -42,3 +39,8 @@ class CooperativeParticipant(Participant):
         """Abort, because this participant has not voted yet, and tell the peer, which is then no longer in doubt."""
         self.conclude(Abort(request.tx), ctx)
         ctx.reply(Abort(request.tx))
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    def waits_for(self) -> Iterator[Awaited]:
+        return (awaited._replace(also_asks=self.peers) for awaited in super().waits_for())

@@ -32,31 +32,15 @@ ACKS_WITHIN = 2.0
 class Coordinator(Process):
     """Two-phase commit, the coordinator. Gray (1978); Bernstein, Hadzilacos, Goodman (1987), section 7.4.
 
-    It handles one transaction. The variants differ only in which decisions are forced and which are acknowledged.
+    It handles one transaction. It forces both decisions to disk, and waits for the acknowledgements of both. The
+    variants save some of that work.
     """
-
-    role: ClassVar[str] = "coordinator"
-    key_fields: ClassVar[tuple[str, ...]] = ("state", "votes")
-    forces: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions that are on disk before they are sent
-    awaits_acks: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions sent until all acknowledge them
-    presumes: ClassVar[type[Commit] | type[Abort]] = Abort  # its answer for a transaction that it has forgotten
 
     participants: frozenset[Address]
     state: State = State.INIT
     votes: frozenset[Address] = frozenset()
     verdict: Verdict | None = None
     informed: frozenset[Address] = frozenset()  # those that voted no or have acknowledged the decision
-
-    @property
-    def leads(self) -> bool:
-        """Always true: no other node takes the coordinator's place."""
-        return True
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state is State.WAIT:
-            yield Awaited("votes", everyone(self.participants), self.votes, timeout_ends=True)
-        elif self.state in (State.COMMIT, State.ABORT):
-            yield Awaited("acknowledgements", everyone(self.participants), self.informed, tidies_up=True)
 
     # -- phase 1 -------------------------------------------------------------------------------------------------------
 
@@ -149,3 +133,25 @@ class Coordinator(Process):
         else:
             self.state = State.COMMIT if isinstance(record, Commit) else State.ABORT
             self.verdict = record
+
+    # -- what the variants change --------------------------------------------------------------------------------------
+
+    forces: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions that are on disk before they are sent
+    awaits_acks: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions sent until all acknowledge them
+    presumes: ClassVar[type[Commit] | type[Abort]] = Abort  # its answer for a transaction that it has forgotten
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "coordinator"
+    key_fields: ClassVar[tuple[str, ...]] = ("state", "votes")
+
+    @property
+    def leads(self) -> bool:
+        """Always true: no other node takes the coordinator's place."""
+        return True
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state is State.WAIT:
+            yield Awaited("votes", everyone(self.participants), self.votes, timeout_ends=True)
+        elif self.state in (State.COMMIT, State.ABORT):
+            yield Awaited("acknowledgements", everyone(self.participants), self.informed, tidies_up=True)

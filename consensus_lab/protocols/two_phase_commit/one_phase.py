@@ -11,11 +11,13 @@ from consensus_lab.protocols.two_phase_commit.participant import Participant
 class OnePhaseCoordinator(Coordinator):
     """A coordinator without the first phase of Gray (1978), section 5.8.3.3."""
 
-    takes_votes = False  # so the board has no column for them
-
     def request_votes(self, begin: Begin, ctx: Context) -> None:
         """Skip the vote, and tell everybody to commit."""
         self.conclude(Commit(begin.tx), ctx)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    takes_votes = False  # so the board has no column for them
 
 
 class OnePhaseParticipant(Participant):

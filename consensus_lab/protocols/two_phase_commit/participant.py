@@ -35,12 +35,6 @@ class Participant(Process):
     from then until commit or rollback, so other transactions wait as long as this participant is in doubt.
     """
 
-    role: ClassVar[str] = "participant"
-    key_fields = ("state", "lock")
-    promise: ClassVar[type] = Prepared
-    forces: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions that must survive a crash of this node
-    acknowledges: ClassVar[tuple[type, ...]] = (Commit, Abort)
-
     coordinator: Address
     tx: str
     willing: bool
@@ -48,11 +42,6 @@ class Participant(Process):
     value: str = "old"
     lock: str | None = None  # the transaction that holds the resource
     undo: str | None = None
-
-    def waits_for(self) -> Iterator[Awaited]:
-        if self.state is State.READY:
-            may_give_up = type(self).inquire is not Participant.inquire  # of another rule we cannot say that it blocks
-            yield Awaited("the decision", everyone({self.coordinator}), timeout_ends=may_give_up)
 
     # -- phase 1 -------------------------------------------------------------------------------------------------------
 
@@ -167,3 +156,19 @@ class Participant(Process):
             case Abort():
                 self.value = self.value if self.undo is None else self.undo
                 self.state, self.undo, self.lock = State.ABORT, None, None
+
+    # -- what the variants change --------------------------------------------------------------------------------------
+
+    forces: ClassVar[tuple[type, ...]] = (Commit, Abort)  # decisions that must survive a crash of this node
+    acknowledges: ClassVar[tuple[type, ...]] = (Commit, Abort)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "participant"
+    key_fields = ("state", "lock")
+    promise: ClassVar[type] = Prepared
+
+    def waits_for(self) -> Iterator[Awaited]:
+        if self.state is State.READY:
+            may_give_up = type(self).inquire is not Participant.inquire  # of another rule we cannot say that it blocks
+            yield Awaited("the decision", everyone({self.coordinator}), timeout_ends=may_give_up)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.kernel.display import Awaited
@@ -39,7 +38,6 @@ class PaxosCommitCoordinator(Acceptor, Coordinator):
     disks of a quorum, and every coordinator that reads them there decides the same.
     """
 
-    role: ClassVar[str] = "coordinator"
     forces = ()
     awaits_acks = ()
 
@@ -49,14 +47,6 @@ class PaxosCommitCoordinator(Acceptor, Coordinator):
     ballot: Ballot = BOTTOM  # the ballot for which it collects promises, if any
     promises: dict[Address, Accept | None] = field(default_factory=dict)
     told: frozenset[tuple[Address, Accepted]] = frozenset()  # which coordinator has accepted what
-
-    def waits_for(self) -> Iterator[Awaited]:
-        """No timeout lets it decide without a quorum. Only a participant's no does."""
-        if self.promised == BOTTOM and not self.accepted:
-            yield from super().waits_for()
-        elif self.state in (State.INIT, State.WAIT):
-            heard = frozenset(acceptor for acceptor, vote in self.told if vote.ballot >= self.promised)
-            yield Awaited("acknowledgements", self.quorum, heard, also_asks=self.participants)
 
     # -- ballot 0: everyone proposes its own vote ----------------------------------------------------------------------
 
@@ -133,6 +123,18 @@ class PaxosCommitCoordinator(Acceptor, Coordinator):
                 ctx.broadcast(self.quorum.members, Accept(self.ballot, votes))
                 self.ballot = BOTTOM
 
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "coordinator"
+
+    def waits_for(self) -> Iterator[Awaited]:
+        """No timeout lets it decide without a quorum. Only a participant's no does."""
+        if self.promised == BOTTOM and not self.accepted:
+            yield from super().waits_for()
+        elif self.state in (State.INIT, State.WAIT):
+            heard = frozenset(acceptor for acceptor, vote in self.told if vote.ballot >= self.promised)
+            yield Awaited("acknowledgements", self.quorum, heard, also_asks=self.participants)
+
 
 def newest(reported: Iterable[Accept]) -> frozenset[Address]:
     """The votes accepted in the latest ballot. In ballot 0, all votes that any coordinator has heard."""
@@ -153,9 +155,6 @@ class PaxosCommitParticipant(Participant):
 
     backups: frozenset[Address] = field(kw_only=True)  # the other coordinators
 
-    def waits_for(self) -> Iterator[Awaited]:
-        return (awaited._replace(also_asks=self.backups | {self.coordinator}) for awaited in super().waits_for())
-
     def prepare(self, tx: str, ctx: Context) -> None:
         """Vote yes, and tell the other coordinators, too."""
         super().prepare(tx, ctx)
@@ -167,3 +166,8 @@ class PaxosCommitParticipant(Participant):
 
     def ask(self, request: DecisionRequest, ctx: Context) -> None:
         ctx.broadcast(self.backups | {self.coordinator}, request)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    def waits_for(self) -> Iterator[Awaited]:
+        return (awaited._replace(also_asks=self.backups | {self.coordinator}) for awaited in super().waits_for())

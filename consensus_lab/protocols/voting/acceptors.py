@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import ClassVar
 
 from consensus_lab.kernel import Context, Process, upon
 from consensus_lab.protocols.voting.messages import Accept, Accepted, Refused
@@ -12,8 +11,6 @@ from consensus_lab.protocols.voting.messages import Accept, Accepted, Refused
 @dataclass
 class Acceptor(Process):
     """Accepts one proposal in its life. `votes` are the proposals that it has accepted, oldest first."""
-
-    role: ClassVar[str] = "acceptor"
 
     votes: tuple[Accept, ...] = ()
 
@@ -32,6 +29,10 @@ class Acceptor(Process):
     def restore(self, record: Accept) -> None:
         """Remember a vote."""
         self.votes += (record,)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "acceptor"
 
 
 class AcceptsEvery(Acceptor):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
+from consensus_lab.protocols.labels import shown
 
 
 @message
@@ -14,12 +15,8 @@ class Propose:
 
 @message
 class Accept:
-    """Proposer to acceptor: accept this proposal. As a record: the acceptor has accepted it.
+    """Proposer to acceptor: accept this proposal. As a record: the acceptor has accepted it."""
 
-    The first two kinds of acceptor know no ballots, so figures show a ballot only above its column, where it counts.
-    """
-
-    key_fields = ("value",)
     ballot: int
     value: str
 
@@ -49,7 +46,6 @@ class Ask:
 class Report:
     """Acceptor to proposer: this is my latest vote."""
 
-    key_fields = ("vote",)
     ballot: int  # of the question
     vote: Accept | None
 
@@ -57,3 +53,10 @@ class Report:
 @message
 class Overdue:
     """Timer of a proposer: some acceptors have not answered."""
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+# The first two kinds of acceptor know no ballots, so figures show a ballot only above its column, where it counts.
+shown(Accept, key_fields=("value",))
+shown(Report, key_fields=("vote",))

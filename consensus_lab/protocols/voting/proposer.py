@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import ClassVar
 
 from consensus_lab.kernel import Address, Context, Process, upon
 from consensus_lab.protocols.voting.messages import Accept, Accepted, Ask, Overdue, Propose, Refused
@@ -15,8 +14,6 @@ ANSWER_WITHIN = 1.0
 @dataclass
 class Proposer(Process):
     """Each proposer has one `ballot` of its own. `silent` are the acceptors that have not answered yet."""
-
-    role: ClassVar[str] = "proposer"
 
     ballot: int
     acceptors: frozenset[Address]
@@ -60,3 +57,7 @@ class Proposer(Process):
             self.voters |= {ctx.sender}
         if self.has_won and not had_won:
             ctx.decide(answer.proposal.value)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "proposer"

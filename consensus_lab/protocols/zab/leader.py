@@ -45,15 +45,6 @@ class Leader(Primary):
     electing: set[Address] = field(default_factory=set)  # servers that have accepted the new epoch
     entered: set[Address] = field(default_factory=set)  # servers that have the leader's history on disk
 
-    def waits_for(self) -> Iterator[Awaited]:
-        yield from super().waits_for()
-        if self.zab_state is ZabState.DISCOVERY and self.state is State.LEADING:
-            heard = self.electing if self.epoch_chosen else self.connecting
-            yield Awaited(f"followers for epoch {self.epoch}", self.quorum, frozenset(heard), timeout_ends=True)
-        elif self.zab_state is ZabState.SYNCHRONIZATION and self.state is State.LEADING:
-            entered = frozenset(self.entered)
-            yield Awaited("acknowledgements of NEWLEADER", self.quorum, entered, timeout_ends=True)
-
     # -- phase 1: discovery --------------------------------------------------------------------------------------------
 
     def lead(self, ctx: Context) -> None:
@@ -249,3 +240,14 @@ class Leader(Primary):
     def learners(self, stage: Stage) -> list[Address]:
         """The learners in these stages, in the order of their addresses."""
         return sorted(learner for learner, handler in self.handlers.items() if handler.stage is stage)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    def waits_for(self) -> Iterator[Awaited]:
+        yield from super().waits_for()
+        if self.zab_state is ZabState.DISCOVERY and self.state is State.LEADING:
+            heard = self.electing if self.epoch_chosen else self.connecting
+            yield Awaited(f"followers for epoch {self.epoch}", self.quorum, frozenset(heard), timeout_ends=True)
+        elif self.zab_state is ZabState.SYNCHRONIZATION and self.state is State.LEADING:
+            entered = frozenset(self.entered)
+            yield Awaited("acknowledgements of NEWLEADER", self.quorum, entered, timeout_ends=True)

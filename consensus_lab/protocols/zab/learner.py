@@ -63,16 +63,6 @@ class Learner(Server):
     to_commit: list[Zxid] = field(default_factory=list)  # ... and the commits among them (packetsCommitted)
     syncing: list[SyncRequest] = field(default_factory=list)  # syncs of its clients that the leader has not answered
 
-    # -- Follower and Observer define these methods --------------------------------------------------------------------
-
-    def keep(self, txn: Txn, ctx: Context) -> None:
-        """Write a transaction to the log."""
-        raise NotImplementedError(f"{type(self).__name__} must define keep")
-
-    def take_over_the_rest(self, ctx: Context) -> None:
-        """Handle what has come between NEWLEADER and UPTODATE."""
-        raise NotImplementedError(f"{type(self).__name__} must define take_over_the_rest")
-
     # -- phase 1: discovery --------------------------------------------------------------------------------------------
 
     def find_leader(self, ctx: Context) -> None:
@@ -293,3 +283,13 @@ class Learner(Server):
         self.connected, self.tries = False, 0
         self.sync_mode, self.received = SyncMode.NONE, None
         self.not_logged, self.to_commit, self.syncing = [], [], []
+
+    # -- Follower and Observer define these methods --------------------------------------------------------------------
+
+    def keep(self, txn: Txn, ctx: Context) -> None:
+        """Write a transaction to the log."""
+        raise NotImplementedError(f"{type(self).__name__} must define keep")
+
+    def take_over_the_rest(self, ctx: Context) -> None:
+        """Handle what has come between NEWLEADER and UPTODATE."""
+        raise NotImplementedError(f"{type(self).__name__} must define take_over_the_rest")

@@ -24,6 +24,7 @@ from consensus_lab.protocols.election.messages import (
     Zxid,
     address_of,
 )
+from consensus_lab.protocols.labels import shown
 from consensus_lab.protocols.zab.application import (
     Ask,
     CloseSession,
@@ -104,18 +105,12 @@ class Connect:
 
     connection: int
 
-    def on_arrow(self) -> str:
-        return "Connect"
-
 
 @message
 class Connected:
     """Leader to learner: accepted. Apache ZooKeeper 3.9, Leader.LearnerCnxAcceptor."""
 
     connection: int
-
-    def on_arrow(self) -> str:
-        return "Connected"
 
 
 @message
@@ -136,8 +131,6 @@ class FOLLOWERINFO:
     Apache ZooKeeper 3.9, Leader.FOLLOWERINFO.
     """
 
-    key_fields = ("zxid",)
-
     zxid: Zxid  # (acceptedEpoch, 0)
     sid: int
     config_version: int = 0
@@ -146,8 +139,6 @@ class FOLLOWERINFO:
 @message
 class OBSERVERINFO:
     """Observer to leader: the same, but I have no vote. Apache ZooKeeper 3.9, Leader.OBSERVERINFO."""
-
-    key_fields = ("zxid",)
 
     zxid: Zxid
     sid: int
@@ -170,8 +161,6 @@ class ACKEPOCH:
 
     Apache ZooKeeper 3.9, Leader.ACKEPOCH.
     """
-
-    key_fields = ("zxid",)
 
     zxid: Zxid  # the last transaction that it has logged
     current_epoch: int  # -1: do not count me, because I had accepted this epoch before
@@ -206,8 +195,6 @@ class SNAP:
 
     Apache ZooKeeper 3.9, Leader.SNAP.
     """
-
-    key_fields = ("zxid",)
 
     zxid: Zxid
     state: Any
@@ -275,17 +262,11 @@ class INFORM:
 class REQUEST:
     """Learner to leader: a request of my client. Apache ZooKeeper 3.9, Leader.REQUEST."""
 
-    key_fields = ("request",)
-
     session: int
     cxid: int
     type: int  # ZooKeeper's number of the operation
     request: Any
     authinfo: tuple[tuple[str, str], ...] = ()
-
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        return f"REQUEST ({'sync' if self.type == SYNC_TYPE else message_text(self.request)})"
 
 
 @message
@@ -307,11 +288,6 @@ class REVALIDATE:
     timeout: int  # milliseconds
     valid: bool | None = None
 
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        said = {None: tr("open?"), True: tr("open"), False: tr("closed")}[self.valid]
-        return f"REVALIDATE ({said})"
-
 
 @message
 class PING:
@@ -319,9 +295,6 @@ class PING:
 
     Apache ZooKeeper 3.9, Leader.PING.
     """
-
-    heartbeat = True
-    key_fields = ()
 
     zxid: Zxid  # the leader's last proposal
     sessions: tuple[tuple[int, int], ...] = ()
@@ -359,4 +332,23 @@ class InitLimit:
 class Tick:
     """Timer of a leader: half a tick has passed. Apache ZooKeeper 3.9, QuorumPeer.tickTime."""
 
-    heartbeat = True
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+
+def _of_request(request: REQUEST) -> str:
+    return f"REQUEST ({'sync' if request.type == SYNC_TYPE else message_text(request.request)})"
+
+
+def _of_revalidate(revalidate: REVALIDATE) -> str:
+    said = {None: tr("open?"), True: tr("open"), False: tr("closed")}[revalidate.valid]
+    return f"REVALIDATE ({said})"
+
+
+shown(Connect, on_arrow=lambda _: "Connect")
+shown(Connected, on_arrow=lambda _: "Connected")
+shown(FOLLOWERINFO, OBSERVERINFO, ACKEPOCH, SNAP, key_fields=("zxid",))
+shown(REQUEST, key_fields=("request",), on_arrow=_of_request)
+shown(REVALIDATE, on_arrow=_of_revalidate)
+shown(PING, key_fields=(), heartbeat=True)
+shown(Tick, heartbeat=True)

@@ -21,17 +21,7 @@ from consensus_lab.protocols.zab.observer import Observer
 class Peer(Leader, Follower, Observer):
     """Apache ZooKeeper 3.9, QuorumPeer. States LOOKING, FOLLOWING, LEADING and OBSERVING."""
 
-    role: ClassVar[str] = "server"
     ON_CONNECTION: ClassVar[frozenset[type]] = PACKETS  # these count only on the connection on which they were sent
-    key_fields = ("state", "zxids", "last_committed", "zab_state", "current_epoch")
-
-    @property
-    def zxids(self) -> tuple[str, ...]:
-        """The transactions that it has, for screens: 1.2 is in its log, and ≤1.1 in its snapshot."""
-        snapshot = self.history.base.zxid
-        return (*([f"≤{brief(snapshot)}"] if snapshot != ZERO else []), *map(brief, self.log))
-
-    has = zxids  # the name in version 0.2.0
 
     @upon(Start)
     @upon(Recovered)
@@ -72,9 +62,6 @@ class Peer(Leader, Follower, Observer):
         self.after_rule(ctx)
         return has_rule
 
-    def after_rule(self, ctx: Context) -> None:
-        """Do what must wait until a rule has ended. Only subclasses have such work."""
-
     def is_connected_with(self, sender: Address, ctx: Context) -> bool:
         """Whether there is a connection to this sender. Messages to itself need none."""
         if self.state is State.LEADING:
@@ -92,3 +79,21 @@ class Peer(Leader, Follower, Observer):
     def take_over_the_rest(self, ctx: Context) -> None:
         role = Observer if self.state is State.OBSERVING else Follower
         role.take_over_the_rest(self, ctx)
+
+    # -- what the variants change --------------------------------------------------------------------------------------
+
+    def after_rule(self, ctx: Context) -> None:
+        """Do what must wait until a rule has ended. Only subclasses have such work."""
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    role = "server"
+    key_fields = ("state", "zxids", "last_committed", "zab_state", "current_epoch")
+
+    @property
+    def zxids(self) -> tuple[str, ...]:
+        """The transactions that it has: 1.2 is in its log, and ≤1.1 in its snapshot."""
+        snapshot = self.history.base.zxid
+        return (*([f"≤{brief(snapshot)}"] if snapshot != ZERO else []), *map(brief, self.log))
+
+    has = zxids  # the name in version 0.2.0

@@ -49,11 +49,6 @@ class Primary(Server):
     syncs: dict[Zxid, list[tuple[Address, SyncRequest]]] = field(default_factory=dict)  # syncs that wait for a commit
     half_ticks: int = 0
 
-    def waits_for(self) -> Iterator[Awaited]:
-        yield from super().waits_for()
-        for zxid, voters in self.outstanding.items():
-            yield Awaited(f"acknowledgements of {brief(zxid)}", self.quorum, frozenset(voters), timeout_ends=True)
-
     # -- proposing -----------------------------------------------------------------------------------------------------
 
     @upon(REQUEST, when=State.LEADING)
@@ -211,3 +206,10 @@ class Primary(Server):
         """Add messages to the queue of a learner."""
         for packet in packets:
             ctx.send(learner, packet, eager=True)
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    def waits_for(self) -> Iterator[Awaited]:
+        yield from super().waits_for()
+        for zxid, voters in self.outstanding.items():
+            yield Awaited(f"acknowledgements of {brief(zxid)}", self.quorum, frozenset(voters), timeout_ends=True)

@@ -10,6 +10,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, message
 from consensus_lab.protocols.election.messages import Zxid
+from consensus_lab.protocols.labels import shown
 
 ZERO = Zxid(0, 0)
 """The zxid before all transactions.
@@ -24,8 +25,6 @@ class Txn:
 
     Apache ZooKeeper 3.9, TxnHeader.
     """
-
-    key_fields = ("zxid",)
 
     zxid: Zxid
     session: int
@@ -86,7 +85,10 @@ class Truncated:
 class Snapshot:
     """Record: the state at this zxid, which replaces everything before it. Apache ZooKeeper 3.9, FileSnap."""
 
-    key_fields = ("zxid",)
-
     zxid: Zxid
     state: Any
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(Txn, Snapshot, key_fields=("zxid",))

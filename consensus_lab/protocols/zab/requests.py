@@ -12,21 +12,16 @@ from consensus_lab.kernel import message
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import Zxid
+from consensus_lab.protocols.labels import shown
 
 
 @message
 class WriteRequest:
     """Client to any server: a write, number `cxid` of this session. Apache ZooKeeper 3.9, Request."""
 
-    key_fields = ("operation",)
-
     session: int
     cxid: int
     operation: Any
-
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        return message_text(self.operation)
 
 
 @message
@@ -35,8 +30,6 @@ class ReadRequest:
 
     Apache ZooKeeper 3.9, CommitProcessor.
     """
-
-    key_fields = ("query",)
 
     session: int
     cxid: int
@@ -50,8 +43,6 @@ class SyncRequest:
     Apache ZooKeeper 3.9, SyncRequest.
     """
 
-    key_fields = ()
-
     session: int
     cxid: int
 
@@ -63,27 +54,15 @@ class ConnectRequest:
     session: int
     timeout: int = 4000  # milliseconds
 
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        return tr("session {session}", session=self.session)
-
 
 @message
 class Response:
     """Server to client: the result, as of this zxid. Apache ZooKeeper 3.9, ReplyHeader."""
 
-    key_fields = ("result",)
-
     session: int
     cxid: int
     zxid: Zxid
     result: Any
-
-    def on_arrow(self) -> str:
-        """Its label on the board."""
-        if self.cxid == 0:  # the answer to a ConnectRequest
-            return tr("session open") if self.result else tr("session closed")
-        return message_text(self) if isinstance(self.result, int | str) else "Response"
 
 
 @message
@@ -93,7 +72,21 @@ class ConnectionLoss:
     Apache ZooKeeper 3.9, KeeperException.ConnectionLossException.
     """
 
-    key_fields = ()
-
     session: int
     cxid: int
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+
+def _of_response(response: Response) -> str:
+    if response.cxid == 0:  # the answer to a ConnectRequest
+        return tr("session open") if response.result else tr("session closed")
+    return message_text(response) if isinstance(response.result, int | str) else "Response"
+
+
+shown(WriteRequest, key_fields=("operation",), on_arrow=lambda request: message_text(request.operation))
+shown(ReadRequest, key_fields=("query",))
+shown(SyncRequest, ConnectionLoss, key_fields=())
+shown(ConnectRequest, on_arrow=lambda request: tr("session {session}", session=request.session))
+shown(Response, key_fields=("result",), on_arrow=_of_response)

@@ -68,30 +68,6 @@ class Server(Elector):
     unanswered: dict[int, list[ClientRequest]] = field(default_factory=dict)  # requests of each session, in order
     alarm: str = ""  # a situation that the protocol forbids
 
-    # -- each role defines these methods -------------------------------------------------------------------------------
-
-    def submit(self, request: WriteRequest | SyncRequest, ctx: Context) -> None:
-        """Have a client's request carried out in the order of all requests."""
-        raise NotImplementedError(f"{type(self).__name__} must define submit")
-
-    def give_up(self, reason: str, ctx: Context) -> None:
-        """End this role, and look for a leader again."""
-        raise NotImplementedError(f"{type(self).__name__} must define give_up")
-
-    def sound_alarm(self, reason: str, ctx: Context) -> None:
-        """Note a situation that no failure explains. ZooKeeper ends the process here."""
-        self.alarm = reason
-        self.give_up(reason, ctx)
-
-    def quorum_after(self, txns: Iterable[Txn]) -> Quorum:
-        """Return the quorums of the ensemble after these transactions are delivered. Only `reconfig` changes them."""
-        return self.quorum
-
-    @property
-    def config_version(self) -> int:
-        """The version of the ensemble's configuration. It stays 0 unless servers join and leave: see `reconfig`."""
-        return 0
-
     # -- its disk ------------------------------------------------------------------------------------------------------
 
     def initial_vote(self) -> Vote:
@@ -118,16 +94,6 @@ class Server(Elector):
                 self.history.install(record)
             case _:
                 raise TypeError(f"a ZAB server finds {record!r} in its journal, which it cannot have written")
-
-    @property
-    def log(self) -> tuple[Zxid, ...]:
-        """The zxids of the log, after the last snapshot."""
-        return tuple(txn.zxid for txn in self.history.log)
-
-    @property
-    def replica(self) -> Any:
-        """The state of the application, as a value."""
-        return self.history.application.snapshot()
 
     # -- delivering ----------------------------------------------------------------------------------------------------
 
@@ -205,3 +171,41 @@ class Server(Elector):
             for request in line:
                 ctx.send(CLIENT, ConnectionLoss(session, request.cxid), eager=True)
         self.unanswered = {}
+
+    # -- each role defines `submit` and `give_up` ----------------------------------------------------------------------
+
+    def submit(self, request: WriteRequest | SyncRequest, ctx: Context) -> None:
+        """Have a client's request carried out in the order of all requests."""
+        raise NotImplementedError(f"{type(self).__name__} must define submit")
+
+    def give_up(self, reason: str, ctx: Context) -> None:
+        """End this role, and look for a leader again."""
+        raise NotImplementedError(f"{type(self).__name__} must define give_up")
+
+    def sound_alarm(self, reason: str, ctx: Context) -> None:
+        """Note a situation that no failure explains. ZooKeeper ends the process here."""
+        self.alarm = reason
+        self.give_up(reason, ctx)
+
+    # -- what the variants change --------------------------------------------------------------------------------------
+
+    def quorum_after(self, txns: Iterable[Txn]) -> Quorum:
+        """Return the quorums of the ensemble after these transactions are delivered. Only `reconfig` changes them."""
+        return self.quorum
+
+    @property
+    def config_version(self) -> int:
+        """The version of the ensemble's configuration. It stays 0 unless servers join and leave: see `reconfig`."""
+        return 0
+
+    # -- for screens and checks, not for the rules ---------------------------------------------------------------------
+
+    @property
+    def log(self) -> tuple[Zxid, ...]:
+        """The zxids of the log, after the last snapshot."""
+        return tuple(txn.zxid for txn in self.history.log)
+
+    @property
+    def replica(self) -> Any:
+        """The state of the application, as a value."""
+        return self.history.application.snapshot()
