@@ -27,7 +27,7 @@ jobs:
         with:
           python-version: "3.11"
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - name: Install
         run: |
           python -m pip install -c constraints.txt -e ".[book]"
@@ -39,7 +39,7 @@ jobs:
         run: >-
           python -m consensus_lab.site "$RUNNER_TEMP/site" --whole --book
           --url "$SITE" --repository "$REPOSITORY.git" --edit "$REPOSITORY/edit/$GITHUB_REF_NAME/"
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: ${{ runner.temp }}/site
 
@@ -55,4 +55,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
