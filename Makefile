@@ -12,13 +12,14 @@ PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-c
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab test test-all soak test-ensemble test-windows check sentences site book bench fuzz
+.PHONY: help lab test test-all soak test-ensemble test-macos test-windows check sentences site book bench fuzz
 help:
 	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
 	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"
 	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (SEED: repeat a run)"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
+	@echo "make test-macos     run the quick tests on a simulated macOS"
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
 	@echo "make check     lint, types, import layers, and the lengths of files"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
@@ -50,6 +51,11 @@ soak: $(VENV)/.installed-test
 test-ensemble: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)
 
+# A terminal of macOS lets a process open 256 files.
+test-macos: $(VENV)/.installed-test
+	@ulimit -Sn 256 && export PYTHONPATH="$(CURDIR)/tests/compatibility/macos" && \
+	  $(PYTEST) -n auto -m "not long" $(ARGS)
+
 test-windows: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
 
@@ -57,6 +63,7 @@ check: $(VENV)/.installed-test
 	$(BIN)/ruff check .
 	$(BIN)/mypy --strict
 	$(BIN)/lint-imports --no-logo
+	$(BIN)/python -m tests.javascript
 	$(BIN)/python -m pytest -q tests/packaging/test_tree.py
 
 sentences: $(VENV)/.installed-test

@@ -278,6 +278,7 @@ def shell(command: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.long
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="macOS has no /dev/full")
 def test_a_disk_that_is_full_ends_in_a_sentence() -> None:
     shown = shell("consensus-lab run two-phase-commit/commits > /dev/full")
     assert (shown.returncode, shown.stderr) == (1, "consensus-lab: standard output: No space left on device\n")

@@ -12,6 +12,7 @@ import consensus_lab
 from consensus_lab.net import journal
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.platforms import disk
+from tests.net.syncs import synced_inodes
 
 FULL, FILE = 51, 7
 
@@ -55,8 +56,7 @@ def test_no_other_module_syncs_by_itself():
 
 def test_a_journal_in_new_folders_outlives_a_power_cut(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The name of each new folder is on the disk only when the folder above it is synced."""
-    synced = set()
-    monkeypatch.setattr(os, "fsync", lambda descriptor: synced.add(os.fstat(descriptor).st_ino))
+    synced = synced_inodes(monkeypatch)
     path = tmp_path / "data" / "n1" / "journal"
     journal.Journal(path, Codec({})).close()
-    assert synced == {each.stat().st_ino for each in (path, path.parent, path.parent.parent, tmp_path)}
+    assert set(synced) == {each.stat().st_ino for each in (path, path.parent, path.parent.parent, tmp_path)}

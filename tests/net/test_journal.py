@@ -27,6 +27,7 @@ from consensus_lab.net.errors import (
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.journal_format import HEAD, MAGIC, framed, scan
 from tests.net import words
+from tests.net.syncs import before_each_sync, synced_inodes
 from tests.net.words import Box, Empty, Yes
 
 CODEC = Codec(vocabulary(words))
@@ -75,7 +76,7 @@ def test_a_batch_costs_one_write_and_one_fsync(path: Path, monkeypatch: pytest.M
     calls = []
     journal = Journal(path, CODEC)
     monkeypatch.setattr(journal_module.os, "write", counted(calls, "write", os.write))
-    monkeypatch.setattr(journal_module, "datasync", counted(calls, "fsync", os.fdatasync))
+    before_each_sync(monkeypatch, lambda descriptor: calls.append("fsync"))
     journal.commit(RECORDS)
     journal.close()
     assert calls == ["write", "fsync"]
@@ -83,18 +84,15 @@ def test_a_batch_costs_one_write_and_one_fsync(path: Path, monkeypatch: pytest.M
 
 def test_records_of_a_dead_process_are_synced_before_they_are_used(path: Path, monkeypatch: pytest.MonkeyPatch):
     written(path, [RECORDS])
-    calls: list[str] = []
-    monkeypatch.setattr(journal_module.os, "fsync", counted(calls, "fsync", os.fsync))
+    synced = synced_inodes(monkeypatch)
     assert opened(path) == RECORDS
-    assert calls == ["fsync", "fsync"], "the file and its directory"
+    assert sorted(synced) == sorted(each.stat().st_ino for each in (path, path.parent))
 
 
 def test_creating_a_journal_makes_its_directory_entry_durable_too(path: Path, monkeypatch: pytest.MonkeyPatch):
-    synced = []
-    real = os.fsync
-    monkeypatch.setattr(journal_module.os, "fsync", lambda file: (synced.append(os.fstat(file)), real(file)))
+    synced = synced_inodes(monkeypatch)
     opened(path)
-    assert any(os.path.samestat(entry, path.parent.stat()) for entry in synced)
+    assert path.parent.stat().st_ino in synced
 
 
 def counted(calls: list[str], name: str, real: Callable[..., Any]) -> Callable[..., Any]:

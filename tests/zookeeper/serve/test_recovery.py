@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from contextlib import suppress
 from io import BytesIO
@@ -25,6 +24,7 @@ from consensus_lab.zookeeper.serve.storage.snapshot_file import Style, write_sna
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile, truncate
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ACL, CreateTxn, DeleteTxn, Id, SetDataTxn
+from tests.net.syncs import synced_inodes
 
 OPEN = (ACL(31, Id("world", "anyone")),)
 BLOCK = 8192
@@ -62,15 +62,9 @@ def test_what_is_read_is_made_durable_first(tmp_path: Path, monkeypatch: pytest.
     """A server that is killed before its fsync leaves transactions that only the kernel's memory holds."""
     told(folder := folder_in(tmp_path))
     write(folder, [created(1)]).close()
-    synced, fsync = list[str](), os.fsync
-
-    def note(file: int) -> None:
-        synced.append(os.readlink(f"/proc/self/fd/{file}"))
-        fsync(file)
-
-    monkeypatch.setattr(os, "fsync", note)
+    synced = synced_inodes(monkeypatch)
     assert nodes_of(told(folder)[0]) == ["/n1"]
-    assert {*synced} == {str(path) for path in (folder.log_dir, *folder.log_dir.iterdir())}
+    assert {*synced} == {path.stat().st_ino for path in (folder.log_dir, *folder.log_dir.iterdir())}
 
 
 def test_a_new_folder_gets_its_first_snapshot(tmp_path: Path) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import struct
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
@@ -43,6 +42,7 @@ from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.recovery import recover
 from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from tests.net.syncs import before_each_sync
 
 WINDOW = 10
 
@@ -209,8 +209,9 @@ class Power:
 
     def __init__(self, patched: pytest.MonkeyPatch, fails_at: int) -> None:
         self.left = fails_at
-        for owner, name in ((os, "fsync"), (Path, "rename"), (Path, "unlink")):
-            patched.setattr(owner, name, self.needed_for(getattr(owner, name)))
+        before_each_sync(patched, self.needed_for(lambda descriptor: None))
+        for name in ("rename", "unlink"):
+            patched.setattr(Path, name, self.needed_for(getattr(Path, name)))
 
     def needed_for(self, act: Callable[..., Any]) -> Callable[..., Any]:
         def use(*facts: Any, **options: Any) -> Any:

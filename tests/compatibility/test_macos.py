@@ -1,0 +1,34 @@
+"""The simulated macOS differs from Linux where a Mac does. If it did not, `make test-macos` would prove nothing."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.compatibility.test_student_machines import python
+
+pytestmark = pytest.mark.long
+
+ON_A_MAC = """
+import os, pathlib, resource, select, socket, sys
+from consensus_lab.net import ports
+from consensus_lab.net.platforms import disk
+
+assert not ports.HOLDS_TCP
+assert not any(hasattr(os, name) for name in ("fdatasync", "sched_getaffinity", "posix_fallocate"))
+assert not hasattr(select, "epoll") and not hasattr(socket, "TCP_USER_TIMEOUT")
+assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > 5e6
+for look in (open, os.listdir, os.readlink, os.stat):
+    try:
+        sys.exit(f"found {look(pathlib.Path('/proc/self'))}")
+    except FileNotFoundError:
+        pass
+del os.fsync
+disk.sync_path(pathlib.Path.cwd())
+"""
+IN_A_CHILD = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {ON_A_MAC!r}], env={{}}, check=True)"
+
+
+@pytest.mark.parametrize("code", [ON_A_MAC, IN_A_CHILD], ids=["itself", "a child without its variables"])
+def test_a_process_has_what_a_mac_has_and_lacks_what_it_lacks(tmp_path: Path, code: str):
+    done = python("macos", tmp_path, "-c", code)
+    assert (done.returncode, done.stderr) == (0, "")
