@@ -25,6 +25,7 @@ from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
 from consensus_lab.board.waves import LONGEST, Wave
 from consensus_lab.kernel import View
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.did_you_mean import suggest
@@ -289,7 +290,7 @@ def _after(world: World, steps: Sequence[WorldStep]) -> World | None:
         with time_limit(PATIENCE):
             for step in steps:
                 world = world.take(step.choice, step.now)
-    except (Impossible, RuleFailed):
+    except (Impossible, RuleFailed, TimeLimit):
         return None
     return world
 

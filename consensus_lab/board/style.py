@@ -23,8 +23,8 @@ from consensus_lab.board.default import default_board
 from consensus_lab.board.well_formed import well_formed
 from consensus_lab.kernel import Cast, View
 from consensus_lab.kernel.cast import protocol_reference
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.facts import Fact, Wording
-from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.picture import Board, Chip, Event
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocol

@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from consensus_lab.kernel import Address, CancelTimer, Note, Process, Send, SetTimer
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.picture import QUIET
 from consensus_lab.kernel.trace import MICROSECOND
@@ -202,5 +203,5 @@ def _changes(before: World, step: WorldStep) -> bool:
 def _shown_by(process: Process, names: tuple[str, ...]) -> list[Any]:
     try:
         return [getattr(process, name) for name in names] or [process.facts()]
-    except Exception:  # a student's property may fail
+    except (Exception, TimeLimit):  # a student's property may fail
         return [vars(process)]

@@ -129,6 +129,14 @@ class LazyGroup(click.Group):
                 raise
             click.echo(f"consensus-lab: {error}", err=True)
             ctx.exit(ExitCode.BAD_INPUT)
+        except (Exception, SystemExit):  # the usual ways to end, which must not wait for the imports below
+            raise
+        except BaseException as error:
+            from consensus_lab.scenarios.time_limit import stopped_at
+
+            if (sentence := stopped_at(error)) is None:
+                raise
+            fail(sentence)
 
     def _flushed(self, ctx: click.Context) -> object:
         """Flush now, so that a write error is reported here and not while the interpreter shuts down."""

@@ -23,7 +23,7 @@ from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises.slips import what_raised
 from consensus_lab.kernel import Cast, Invariant, Violation
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
@@ -96,7 +96,7 @@ def judged_script(cast: Cast, beats: str, seed: int) -> tuple[Stage, Printed, Fi
     picker = Seeded(seed)
     stage = begin(cast, picker, _UntilViolated)
     printed = Printed(lambda: len(stage.steps) + 1)
-    wrong: Exception | None = None
+    wrong: BaseException | None = None
     try:
         with printed:
             perform(stage, beats)
@@ -196,7 +196,7 @@ def answer_to(question: Callable[[T], Any], asked: T, finding: Finding) -> str:
         answer = question(asked)
     except NotImplementedError as error:
         not_written(error, finding).refute()
-    except (Exception, SystemExit) as error:
+    except (Exception, SystemExit, TimeLimit) as error:
         own = [frame for frame in traceback.extract_tb(error.__traceback__)[1:] if frame.name == question.__name__]
         where = "".join(f" ({frame.filename}, line {frame.lineno})" for frame in own[-1:])
         kind = NeverEnds if isinstance(error, TimeLimit) else finding.kind

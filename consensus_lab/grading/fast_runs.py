@@ -24,7 +24,6 @@ from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.printing import Printed
 from consensus_lab.kernel import Cast, Invariant
-from consensus_lab.kernel.failure import TimeLimit
 from consensus_lab.kernel.names_used import names_used_by
 from consensus_lab.sim import Pick, World
 from consensus_lab.sim.conditions import Conditions
@@ -85,8 +84,6 @@ def _searching(cast: Cast) -> Iterator[None]:
     try:
         with Printed(lambda: 0):
             yield
-    except TimeLimit:
-        raise
     except Exception as error:  # a student's class can hold anything
         raise NeedsSimulator from error
 

@@ -21,6 +21,14 @@ LONGEST = 1e9
 _send, _set_timer, _force = maker(Send), maker(SetTimer), maker(Force)
 
 
+class TimeLimit(BaseException):
+    """A rule ran too long. This is raised inside the rule, so that the message names it.
+
+    It is no Exception, because it can strike at any line, and a broad handler there would let an endless loop go on.
+    Code that reports the failure of a user's method must name it.
+    """
+
+
 class Context:
     """What a rule is given: its own address `me`, the `sender` of the message, and methods to ask for effects.
 

@@ -20,6 +20,7 @@ from enum import Enum
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.quorum import Majority, Quorum
@@ -147,5 +148,5 @@ def _read(thing: Any, name: str) -> tuple[Any, str]:
     try:
         value = getattr(thing, name)
         return value, brief(value)
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         return None, f"✗ {type(error).__name__}"

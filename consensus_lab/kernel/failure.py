@@ -14,6 +14,7 @@ from types import CodeType, FunctionType
 from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.harmless import shortened
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.message import Address
@@ -25,10 +26,6 @@ SENDING = {"send", "broadcast"}
 
 class WrongReturn(TypeError):
     """A user's method returned a value that the library cannot use. The message names the method and its line."""
-
-
-class TimeLimit(Exception):
-    """A rule ran too long. This is raised inside the rule, so that the message names it."""
 
 
 def describe_failure(process: Process, rule: str, happening: str, error: BaseException) -> str:
@@ -116,7 +113,7 @@ def _suspects(process: Process, frame: FrameSummary | None) -> str:
 def leads(process: Process) -> bool:
     try:
         return bool(process.leads)
-    except Exception:  # a user's property may fail
+    except (Exception, TimeLimit):  # a user's property may fail
         return False
 
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple, ParamSpec, Protocol, TypeVar
 
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
 from consensus_lab.language.sentences import tr, translated
@@ -160,7 +161,7 @@ class Invariant:
         """The same in the reader's language."""
         return tr("{name} ({meaning})", name=self.name, meaning=translated(self.sentence))
 
-    def refute(self, view: View, stopped: Exception | None = None) -> Violation | None:
+    def refute(self, view: View, stopped: TimeLimit | None = None) -> Violation | None:
         """The violation in this view, or None. Raises Unseen.
 
         A check that raises, or returns True or False, has not shown that the claim holds. That counts as a violation,
@@ -174,9 +175,7 @@ class Invariant:
         except Unseen as unseen:
             unseen.claim = self
             raise
-        except Exception as error:
-            from consensus_lab.kernel.failure import TimeLimit  # that module imports this one
-
+        except (Exception, TimeLimit) as error:
             if isinstance(error, TimeLimit) and not stopped:
                 return self.refute(view, error)
             witness = f"{_place(self.check, error)}the check itself failed with {type(error).__name__}: {error}"
@@ -190,7 +189,7 @@ class Invariant:
         return Violation(self, witness)
 
 
-def _place(check: Check, error: Exception | None = None) -> str:
+def _place(check: Check, error: BaseException | None = None) -> str:
     """``in mine.py, line 7, ``: the last line that ran in the file of the check, or else the line where it begins."""
     code = getattr(inspect.unwrap(check), "__code__", None)
     if code is None:

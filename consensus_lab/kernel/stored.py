@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields, is_dataclass
 from typing import Any, NamedTuple
 
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import NOTHING, brief
 from consensus_lab.kernel.invariant import View
 from consensus_lab.kernel.message import Address
@@ -63,7 +64,7 @@ def fields_on_disk(view: View, server: Address) -> Fields:
     """The state with which a server would restart now. Empty if that would fail."""
     try:
         return all_fields(restored(view, server))
-    except Exception:  # a student's `restore`
+    except (Exception, TimeLimit):  # a student's `restore`
         return {}
 
 

@@ -27,6 +27,7 @@ from consensus_lab.kernel import (
     Start,
 )
 from consensus_lab.kernel import bus as ports
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import describe_failure
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.clock import LoopClock, Ring
@@ -111,7 +112,7 @@ class Host:
     def _recover(self) -> None:
         try:
             self.node.recover(self.journal.records)
-        except Exception as error:
+        except (Exception, TimeLimit) as error:
             failure = describe_failure(self.node.process, "restore", "a record", error)
             raise NodeFailedError(f"{self.me} cannot replay its journal: {failure}") from error
 
@@ -179,7 +180,7 @@ class Host:
                     self._fire(message, now)
                 else:
                     self._step(sender, message, now)
-        except Exception as error:
+        except (Exception, TimeLimit) as error:
             self.fail(self._what_failed(error), error)
             return
         self.bus.flush()
@@ -199,7 +200,7 @@ class Host:
             self._tell(Ran, sender, message, self.node.rule.method if self.node.rule else "")
         self._perform(free)
 
-    def _what_failed(self, error: Exception) -> str:
+    def _what_failed(self, error: BaseException) -> str:
         rule = self.node.rule.method if self.node.rule else "rule_for"
         return describe_failure(self.node.process, rule, render(self._handling), error)
 

@@ -10,6 +10,7 @@ from typing import Any
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.findings import NotWritten, Refuted, overridden_by
 from consensus_lab.grading.recipe_checks import ASKED, CALM, LIBRARY, PROBE, clients, not_written
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Deliver, RuleFailed
 from consensus_lab.zookeeper.simulation.messages import Event
@@ -64,7 +65,7 @@ def _answer(ask: Callable[[Any, Any], Any], kind: type, question: Any, *, truste
         if isinstance(failed.__cause__, NotImplementedError):
             raise not_written(failed.__cause__, question) from None
         return str(failed)
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         if trusted and type(error).__module__ == "builtins":
             raise
         return " ".join([type(error).__name__, *map(str, error.args if isinstance(error, KeeperError) else ())])

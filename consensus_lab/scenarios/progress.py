@@ -10,6 +10,7 @@ from itertools import combinations
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Invariant, Process
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import Awaited, everyone
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import World
@@ -80,7 +81,7 @@ def awaited_by(node: Address, process: Process) -> list[Awaited]:
     """What a process waits for. If a student's method fails, its error stands there."""
     try:
         return list(process.waits_for())
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         return [Awaited(f"waits_for, which raised {type(error).__name__}: {error}", everyone({node}))]
 
 

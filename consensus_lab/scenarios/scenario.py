@@ -13,6 +13,7 @@ from pathlib import Path
 from types import ModuleType
 
 from consensus_lab.kernel import Cast, Violation
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Header, header_for
@@ -80,7 +81,7 @@ class Scenario:
     def _perform(self, stage: Stage) -> Performance:
         try:
             self.script(stage)
-        except (Exception, SystemExit) as wrong:
+        except (Exception, SystemExit, TimeLimit) as wrong:
             return self._performed(stage, self._describe_error(wrong), wrong)
         except KeyboardInterrupt as stop:
             raise Interrupted(doing(stop, len(stage.steps)), self._performed(stage)) from None

@@ -8,25 +8,33 @@ is limited. A single call into C, such as ``10**10**10``, cannot be interrupted.
 
 Nor can Python's garbage collector, which may take seconds in a large process and begin in any rule. So the time between
 two looks counts as two pauses at most: code is stopped only if the clock has found it running several times.
+
+TimeLimit passes `except Exception`, but Python has no exception that passes a bare `except:`. If the next look finds
+that a user's function has caught it and still runs, `_unwind` forces that function to end.
 """
 
 from __future__ import annotations
 
 import _thread
+import dis
 import gc
 import math
 import signal
 import sys
 import threading
 import time
+import traceback
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
+from functools import partial
 from types import FrameType
 from typing import NoReturn, Protocol
 
 from consensus_lab.kernel import Process
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.failure import is_users_file
 
 PATIENCE = 1.0
 """Seconds of processor time that one rule may take. It should take microseconds."""
@@ -113,6 +121,7 @@ def rule_limit(
             yield
     finally:
         _INNERMOST.reset(token)
+        watch.raised = None  # its traceback holds all that the rule has allocated
 
 
 class _Watch:
@@ -131,11 +140,16 @@ class _Watch:
         self.rule: FrameType | None = None  # the call of a rule that ran at the last look
         self.rule_began = self.began
         self.idle = 0.0  # seconds in a row
+        self.raised: TimeLimit | None = None  # by the last look
 
     def look(self, frame: FrameType | None) -> None:
         """Stop the running rule if it has run for too long."""
         if in_debugger or _is_collecting(frame):
             return
+        raised, self.raised = self.raised, None
+        if raised and sys.gettrace() is None and (frames := _up_to_handler(frame, raised)):
+            self.raised = raised  # a function further out may catch it, too
+            _unwind(frames, raised)
         read, before = processor_time(), self.now
         now = self.now = before + min(read - self.read, 2 * self.pause)
         self.read = read
@@ -167,8 +181,53 @@ class _Watch:
             self._stop(too_long(limit))
 
     def _stop(self, reason: str) -> NoReturn:
-        self.ticked, self.idle = None, 0.0
-        raise TimeLimit(reason)
+        self.ticked, self.idle, self.raised = None, 0.0, TimeLimit(reason)
+        raise self.raised
+
+
+def _up_to_handler(frame: FrameType | None, error: TimeLimit) -> list[FrameType]:
+    """The user's frames from this one up to the one that has caught the error; none if that is ours, or has ended."""
+    catcher = error.__traceback__ and error.__traceback__.tb_frame  # a traceback begins where its error was caught
+    frames = []
+    while frame is not None and frame.f_code.co_name != "__exit__":  # there the error is still on its way out
+        frames += [frame] if is_users_file(frame.f_code.co_filename) else []
+        if catcher in frames:
+            return frames
+        frame = frame.f_back
+    return []
+
+
+def _unwind(frames: list[FrameType], error: TimeLimit) -> NoReturn:
+    """Raise the error now, and again before each line of these frames, until the last of them has ended.
+
+    The first line of a handler is outside of its `try`, so the error gets past one handler each time. When a trace
+    function raises, Python stops tracing and drops it, and then a finalizer installs the next one. Should an
+    interpreter not allow that, the error still gets past one handler.
+    """
+
+    def trace(frame: FrameType, event: str, _: object) -> None:
+        if event == "return" and frame in frames[-1:]:
+            frames.clear()
+            sys.settrace(None)
+        elif event == "line" and frames and dis.opname[frame.f_code.co_code[frame.f_lasti]] != "PUSH_EXC_INFO":
+            raise error  # not before that instruction of a `with`, or the error would count as handled for ever
+
+    def install(frame: FrameType) -> None:
+        if frames:
+            frame.f_trace = tracer = partial(trace)
+            weakref.finalize(tracer, install, frame).atexit = False
+            sys.settrace(lambda *_: None)
+
+    for frame in frames:
+        install(frame)
+    raise error
+
+
+def stopped_at(error: BaseException) -> str | None:
+    """The sentence for a TimeLimit that has struck outside of a step, with the user's line. None for other errors."""
+    own = [each for each in traceback.extract_tb(error.__traceback__) if is_users_file(each.filename)]
+    place = "".join(f"{each.filename}, line {each.lineno}: " for each in own[-1:])
+    return f"{place}TimeLimit: {error}" if isinstance(error, TimeLimit) else None
 
 
 def _is_collecting(frame: FrameType | None) -> bool:

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any
 
 from consensus_lab.kernel.bad_input import BadInput, cited
 from consensus_lab.kernel.cast import SHIPPED, quoted, unquoted
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.scenarios.returned_values import check_returned_values
 from consensus_lab.scenarios.user_files import python_source
 
@@ -89,7 +90,7 @@ class UserModules(Loader):
         self._running.append((file, user_module))
         try:
             spec.loader.exec_module(user_module.module)
-        except (Exception, SystemExit) as error:
+        except (Exception, SystemExit, TimeLimit) as error:
             del sys.modules[name]
             if isinstance(error, BadInput):  # of a file that this one imports
                 raise

@@ -9,7 +9,8 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, ClassVar
 
 from consensus_lab.kernel import Address, Process
-from consensus_lab.kernel.failure import TimeLimit, describe_failure
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.failure import describe_failure
 
 if TYPE_CHECKING:
     from consensus_lab.sim.draft import Draft

@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.world import World, lacks

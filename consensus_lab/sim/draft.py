@@ -17,6 +17,7 @@ from consensus_lab.kernel import (
     Send,
     SetTimer,
 )
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
 from consensus_lab.kernel.lazy_copy import completed, lazy_copy
 from consensus_lab.kernel.message import maker
@@ -82,7 +83,7 @@ class Draft:
             for effect in asked:
                 if type(effect) is Send and effect.to not in self.machines and effect.to != CLIENT:
                     raise stranger(effect.to, self.machines, node.process, node.rule)
-        except (Exception, SystemExit) as error:  # a rule that leaves the program has failed like any other
+        except (Exception, SystemExit, TimeLimit) as error:  # a rule that leaves the program has failed like any other
             rule = node.rule.method if node.rule else "rule_for"
             raise RuleFailed(me, completed(node.process), rule, render(message), error) from error
         completed(node.process)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from consensus_lab.kernel import Address, Node, Process, message
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import value
 from consensus_lab.kernel.notation import alike, render
 from consensus_lab.kernel.trace import MICROSECOND
@@ -91,6 +92,6 @@ def booted(me: Address, process: Process, records: Growing[Any]) -> Node:
     for record in records:
         try:
             node.recover((record,))
-        except (Exception, SystemExit) as error:
+        except (Exception, SystemExit, TimeLimit) as error:
             raise RuleFailed(me, process, "restore", render(record), error) from error
     return node

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sweep.tally import Row, Tally
 
@@ -62,7 +63,7 @@ def perform(kind: str, common: Row, items: list[Item]) -> Row:
         try:
             with rule_limit():
                 whole.add(one(common, item))
-        except Exception as error:
+        except (Exception, TimeLimit) as error:
             whole.failures.append({"item": KINDS[kind].name_of(item), "what": f"{type(error).__name__}: {error}"})
     whole.done, whole.seconds = len(items), time.perf_counter() - began
     return whole.as_json()

@@ -127,7 +127,7 @@ def change_text(number: int, change: str) -> str:
     return tr("≠ With the present code step {number} is different: {change}.", number=number, change=change)
 
 
-def describe_error(error: Exception) -> str:
+def describe_error(error: BaseException) -> str:
     """Why something could not be done, as a sentence."""
     if isinstance(error, Impossible):
         choice = str(error).partition(f": {error.reason}")[0].removeprefix("cannot ")

@@ -14,6 +14,7 @@ from itertools import islice
 from consensus_lab.board.branches import next_pick, why_nothing
 from consensus_lab.board.deck import Telling
 from consensus_lab.kernel import Cost, Violation
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import StepLine
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
@@ -175,7 +176,7 @@ class Session:
         before = len(main)
         try:
             main.extend(islice(self._script, min(most, sys.maxsize)))
-        except (Diverged, RuleFailed, Impossible) as error:
+        except (Diverged, RuleFailed, Impossible, TimeLimit) as error:
             self.failure = describe_error(error)
         count = len(main) - before
         if self.change is None and self.recorded:
@@ -359,7 +360,7 @@ class Session:
         try:
             with time_limit(PATIENCE):
                 return world.step(pick.choice, pick.at)
-        except (Impossible, RuleFailed) as error:
+        except (Impossible, RuleFailed, TimeLimit) as error:
             self.notice = describe_error(error)
             return None
 

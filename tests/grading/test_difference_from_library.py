@@ -10,7 +10,7 @@ from consensus_lab.grading.difference_from_library import (
 )
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.kernel import Context
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.mutants import Mutant, bank
 from consensus_lab.mutants.two_phase_commit import (
     CommitsAtTheFirstYes,

@@ -19,7 +19,7 @@ from consensus_lab.grading.exercise_checks import (
     trace_of,
 )
 from consensus_lab.kernel import Context, View, invariant
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.mutants.two_phase_commit import AbortsAlone, CommitsAtTheFirstYes, WaitsForEver
 from consensus_lab.protocols import multi_paxos
 from consensus_lab.protocols.multi_paxos.messages import Reply, Request

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from consensus_lab.kernel import Context
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import Yes

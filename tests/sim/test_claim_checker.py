@@ -7,7 +7,7 @@ from hypothesis import given, settings
 
 from consensus_lab.grading.exercise_checks import perform
 from consensus_lab.kernel import Invariant, View
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.invariant import summary
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol, words_of

@@ -38,6 +38,7 @@ from consensus_lab.kernel import (
     Send,
     SetTimer,
 )
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
 from consensus_lab.kernel.lazy_copy import completed, lazy_copy
 from consensus_lab.kernel.notation import render
@@ -216,7 +217,7 @@ class NodeEngine:
             for effect in asked:
                 if type(effect) is Send and effect.to not in self._receivers:
                     raise stranger(effect.to, self._first.machines, node.process, node.rule)
-        except (Exception, SystemExit) as error:  # as in a World
+        except (Exception, SystemExit, TimeLimit) as error:  # as in a World
             rule = node.rule.method if node.rule else "rule_for"
             failure = RuleFailed(node.me, completed(node.process), rule, render(message), error)
             failure.__cause__ = error

@@ -23,7 +23,7 @@ from consensus_lab.check.fuzz.network import run_on_links_of
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
 from consensus_lab.kernel import Address, Cast, Invariant
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.sim import Pick
 from consensus_lab.sim.chance import Uniform
 from consensus_lab.sim.conditions import Conditions

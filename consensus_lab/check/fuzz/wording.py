@@ -8,6 +8,7 @@ from enum import Enum, IntEnum
 from typing import Any
 
 from consensus_lab.kernel import Process, Service
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.line_breaks import beginning, columns
@@ -66,7 +67,7 @@ def facts_of(process: Process, *, every: bool = False) -> dict[str, Any]:
     for name in names + [name for name in process.facts() if (every or not names) and name not in names]:
         try:
             found[name] = getattr(process, name)
-        except Exception as error:  # a student's property
+        except (Exception, TimeLimit) as error:  # a student's property
             found[name] = type(error).__name__
         if isinstance(found[name], Process) and found[name] is not process:  # such as the log inside a store
             found |= {f"{name}.{key}": value for key, value in facts_of(found.pop(name), every=every).items()}

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import own_steps
@@ -107,6 +108,6 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
     with Printed(lambda: len(sentences)) as printed, suppress(GeneratorExit):
         try:
             promise(trial)
-        except (Exception, Broken, SystemExit) as error:
+        except (Exception, Broken, SystemExit, TimeLimit) as error:
             verdict = still_fails(str(trial.failure(error)).partition("\n")[0])
     return Played(verdict, printed.text, sentences=sentences, numbers=numbers)

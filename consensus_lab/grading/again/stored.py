@@ -23,6 +23,7 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.again.cases import Case, case_of
 from consensus_lab.grading.findings import NeverEnds, Refuted, command_in
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import RAISED, Header, header_for
 from consensus_lab.language.sentences import language
@@ -48,7 +49,7 @@ class Stored(NamedTuple):
 def store(path: Path, exercise: Path, test: str, tests: ModuleType, failure: BaseException) -> None:
     """Keep a case only if its copy fails, too. Otherwise it would later seem to be fixed."""
     data, trace, classes = b"", "", {}
-    with suppress(Exception), unnoticed(), time_limit(2):  # a case may hold anything that a student's code has made
+    with suppress(Exception, TimeLimit), unnoticed(), time_limit(2):  # a case may hold anything of a student's
         trace = filing.get().path.read_text(encoding="utf-8") if command_in(str(failure)) else ""
         if isinstance(failure, Refuted) and (case := case_of(failure, trace)):
             copy, classes = _pickled(case, tests), classes_in(exercise)

@@ -32,7 +32,7 @@ from consensus_lab.grading.projects.clocks import Clocks
 from consensus_lab.grading.projects.floods import Floods
 from consensus_lab.grading.projects.lines import Text, changes, first_place, mentions, place
 from consensus_lab.kernel import Context, Process
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import too_long
 
@@ -206,8 +206,6 @@ def _outcome(run: Callable[..., Any], process: Process, message: Any, like: Cont
     ctx = Context(like.me, like.sender, like.now)
     try:
         run(process, message, ctx)
-    except TimeLimit:
-        raise
     except Exception as error:
         return type(error)
     return ctx.effects, _state(process)
@@ -246,7 +244,7 @@ def guarding(submission: ModuleType | None, seconds: float = math.inf) -> Iterat
         finally:
             guards.end()
             GUARDS.reset(token)
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         cause = guards.broken or (guards.explain(error) if isinstance(error, TimeLimit | MemoryError) else "")
         if guards.on and isinstance(error, TypeError) and ".__init__() " in str(error):
             cause = cause or tr(NOT_MADE, error=error)

@@ -31,7 +31,7 @@ from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.promises.slips import what_raised
 from consensus_lab.kernel import Cast, Invariant
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.script import ScriptError

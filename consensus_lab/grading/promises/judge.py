@@ -52,7 +52,7 @@ from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.smallest import Failed, Plan, smallest
 from consensus_lab.grading.promises.trial import Broken, Trial, brief
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 
 __all__ = ["Trial", "brief", "keeps", "keeps_in_each"]
@@ -135,7 +135,7 @@ def _tried(promise: Callable[..., object], trial: Trial, values: dict[str, Any])
             promise(trial, **values)
         except HypothesisException:
             raise
-        except (Exception, Broken, SystemExit) as error:
+        except (Exception, Broken, SystemExit, TimeLimit) as error:
             trial.printed, failed = printed.text, error
     tally["cases"], tally["scripts"] = tally["cases"] + 1, scripts  # a case that is a script counts once
     return failed

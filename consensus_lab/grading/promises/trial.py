@@ -25,7 +25,8 @@ from consensus_lab.grading.findings import (
 from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.user_files import BadInput

@@ -24,7 +24,7 @@ from consensus_lab.grading.events import Ending, Events
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.kernel.failure import TimeLimit
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput

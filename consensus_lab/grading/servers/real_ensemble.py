@@ -21,6 +21,7 @@ from consensus_lab.grading.servers.apache import ApacheProcess
 from consensus_lab.grading.servers.ensemble_clients import Work
 from consensus_lab.grading.servers.trial_process import SIZE, Outcome, begin_trial, judge_and_end, outcome_of
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
@@ -62,7 +63,7 @@ def carried(ensemble: Ensemble, needed: Sequence[type], *, beside_apache: bool =
         raise not_written(error, WHICH) from None
     except BadInput as error:
         raise _refuted(tr("{rule} cannot load a class: {error}", rule=rule, error=translated(str(error)))) from None
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         raise _refuted(tr("{rule} raised {error}", rule=rule, error=f"{type(error).__name__}: {error}")) from None
     rules = list(rules) if isinstance(rules, Iterable) else [None]
     if not all(isinstance(kind, type) and issubclass(kind, Elector) for kind in rules):

@@ -21,6 +21,7 @@ from typing import NamedTuple, NoReturn
 
 from consensus_lab.grading.findings import NotJudged
 from consensus_lab.grading.process_limits import no_limits
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import follow_input, start_apart, wait_for
@@ -96,7 +97,7 @@ def judge_and_end(judge: Callable[[], Outcome], kill: Callable[[], None], folder
     try:
         print(json.dumps(judge()), flush=True)
         code = 0
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         print(f"{type(error).__name__}: {error}", file=sys.stderr, flush=True)
         code = TAKEN if isinstance(error, PortTaken) else 1
     finally:

@@ -13,6 +13,7 @@ from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import NO_REQUESTS, recast, settings_of, words_of
@@ -59,12 +60,12 @@ def carry_out(
             for line in experiment.choices:
                 new.append(world.step(read_choice(line, world, words_of(world.cast))))
                 world = new[-1].world
-    except (Impossible, BadChoice, RuleFailed) as error:
+    except (Impossible, BadChoice, RuleFailed, TimeLimit) as error:
         raise _refused(error) from None
     return start, kept, new
 
 
-def _refused(error: Exception) -> BadInput:
+def _refused(error: BaseException) -> BadInput:
     reason = error.reason if isinstance(error, Impossible) else str(error)
     return BadInput(tr("That cannot be done: {reason}.", reason=translated(reason)))
 

@@ -15,6 +15,7 @@ from typing import cast
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log import Submit
@@ -46,7 +47,7 @@ def load_log(reference: str) -> LogClass:
     try:
         with rule_limit():
             log("s1", ("s1", "s2", "s3"))
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         problem = tr(
             "a log is made as {name}(me, servers), and that raises {error}",
             name=kind.__name__,

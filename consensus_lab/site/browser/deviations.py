@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import CLIENT, Cast, Force, Node, Note, Process, Send, Start
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import describe
 from consensus_lab.language.sentences import tr
@@ -47,7 +48,7 @@ class StepsTaken(Coverage):
                 node.recover(() if isinstance(before, Process) else before)
                 effects = [each for each in node.handle(sender, message)[0] if not isinstance(each, Note)]
                 yield [*effects, *vars(node.process).items()]
-            except Exception as error:  # the original rules may not know a record or a state of the reader's
+            except (Exception, TimeLimit) as error:  # the original rules may not know the reader's record or state
                 yield [("exception", type(error).__name__)]
 
 

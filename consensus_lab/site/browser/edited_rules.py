@@ -18,6 +18,7 @@ from typing import Any
 
 from consensus_lab.check.engine.what_ran import RAN
 from consensus_lab.kernel import Cast, Process
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.process import Rule
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.site.browser.changed_lines import PROBE, Line, probe_changes
@@ -131,7 +132,7 @@ def _read(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
         exec(code, known)
     except SyntaxError as error:
         raise BadRule(error.lineno and error.lineno - 1, f"{type(error).__name__}: {error.msg}") from None
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         raise BadRule(line_in_rule(error), f"{type(error).__name__}: {error}") from None
     written = dict(vars(known["Edited"]))
     for function in filter(None, map(function_in, written.values())):

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import in_clauses, language, tr
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.reading import BadChoice
@@ -27,7 +28,7 @@ def answer(question: str, tell: Callable[[str], None]) -> str:
         if isinstance(found, dict) and "data" in found:
             found["data"] = translated_in(found["data"])
         return json.dumps(found)
-    except (Exception, SystemExit) as error:
+    except (Exception, SystemExit, TimeLimit) as error:
         line = error.line if isinstance(error, BadRule) else line_in_rule(error)
         return json.dumps({"wrong": _sentence(error, theirs=line is not None), "line": line})
 

@@ -15,6 +15,7 @@ from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.board.waves import CALM
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep
@@ -224,7 +225,7 @@ class BoardModel:
         session, at = self.session, self.at
         try:
             steps = next_round(self.deck)
-        except RuleFailed as error:
+        except (RuleFailed, TimeLimit) as error:
             session.notice = describe_error(error)
             return
         session.steps.extend(steps)

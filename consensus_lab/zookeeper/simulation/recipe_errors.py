@@ -6,6 +6,7 @@ import sys
 from collections.abc import Coroutine
 from typing import Any
 
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 
 NO_RECIPE = ("consensus_lab.zookeeper.client", "consensus_lab.zookeeper.simulation")
@@ -90,6 +91,6 @@ def close_quietly(coroutine: Coroutine[Any, Any, object]) -> None:
             coroutine.close()
         except RuntimeError:  # it awaits again: "coroutine ignored GeneratorExit"
             continue
-        except Exception:
+        except (Exception, TimeLimit):
             return
         return

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Promise
 from consensus_lab.grading.promises.recipes.run import WRITES, Call, Change, Run, Step
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import SessionExpiredError
 
@@ -56,7 +57,7 @@ class Game:
                 return False
             self._in_a_row = self._in_a_row + 1 if is_plain(move) else 0
             self._judge()
-        except (Exception, Broken, SystemExit) as error:  # the recipe runs inside of the move
+        except (Exception, Broken, SystemExit, TimeLimit) as error:  # the recipe runs inside of the move
             self.error = error
         return True
 

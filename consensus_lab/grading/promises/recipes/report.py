@@ -21,7 +21,8 @@ from consensus_lab.grading.promises.recipes.run import Run, Step
 from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.grading.recipe_checks import LIBRARY, not_written
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.failure import TimeLimit, WrongReturn, files_of, last_own_line
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Choice, Deliver, Impossible, RuleFailed, Sync, World, WorldStep

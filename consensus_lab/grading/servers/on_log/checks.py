@@ -8,6 +8,7 @@ from typing import Any
 from consensus_lab.grading.findings import NotWritten, Refuted, rule_that_raised
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.servers.trial_process import outcome_of
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.zookeeper.recipes.locks import Lock
 
@@ -41,7 +42,7 @@ def lock_of(exercise: Any, locks: Any) -> type[Lock]:
     except NotImplementedError as asks:
         message = tr("not written yet: {rule} asks: {error}", rule=rule_that_raised(asks), error=translated(str(asks)))
         raise NotWritten(message) from None
-    except Exception as error:
+    except (Exception, TimeLimit) as error:
         raise Refuted(tr("{rule} raised {error}", rule="my_lock", error=f"{type(error).__name__}: {error}")) from None
     if not (isinstance(lock, type) and issubclass(lock, Lock)):
         raise Refuted(tr("my_lock must return a class of locks, and not {value}.", value=repr(lock)[:60]))

@@ -24,6 +24,7 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.grading.servers.ensemble_clients import SESSION, session
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZooKeeper, again
 from consensus_lab.zookeeper.connect import NoServer, connect
@@ -133,7 +134,7 @@ class Clients:
                     self._count(turn)
         except SessionExpiredError:
             raise
-        except Exception as error:
+        except (Exception, TimeLimit) as error:
             self.raised = self.raised or _described(error)
 
     def _count(self, turn: Turn) -> None:
@@ -141,7 +142,7 @@ class Clients:
         self.done[turn.client] += 1
 
 
-def _described(error: Exception) -> str:
+def _described(error: BaseException) -> str:
     """What the student's lock has raised, and the last line of the student's own that ran."""
     frames = [each for each in traceback.extract_tb(error.__traceback__) if not each.filename.startswith(OURS)]
     what = f"{type(error).__name__}: {translated(str(error))}"

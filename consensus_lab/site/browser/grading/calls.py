@@ -18,6 +18,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.packs import MODULE
 from consensus_lab.grading.warm_process import warm_up
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -58,7 +59,7 @@ def answer(lesson: str, question: str) -> str:
             return json.dumps(getattr(import_module(module), function)(book, **values))
     except (BadInput, GraderFailed, RuleFailed) as error:
         return json.dumps({"wrong": translated(str(error))})
-    except (Exception, SystemExit) as error:
+    except (Exception, SystemExit, TimeLimit) as error:
         what = f"{type(error).__name__}: {error}"
         return json.dumps({"wrong": tr("The simulator could not do this ({error}).", error=what)})
 

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.net.clock import Ring
 from consensus_lab.net.events import Event, Noted
 from consensus_lab.net.host import Host
@@ -133,7 +134,7 @@ class QuorumHost(Host):
                 self._loop.call_soon(self._do_part, parts, done)
                 return
             done()
-        except Exception as error:
+        except (Exception, TimeLimit) as error:
             self.fail(self._what_failed(error), error)
             return
         self._release()
