@@ -1,8 +1,8 @@
 """Atomic commitment: any participant may refuse, and all must reach the same decision.
 
 Two- and three-phase commit solve this problem. This module contains the request of the client, the two decisions, the
-record that makes both of them possible, and the claims AC1 to AC5 of Bernstein, Hadzilacos and Goodman (1987), section
-7.3. AC5 is a claim about the end of a run: once all failures are repaired, every participant decides.
+record that makes both of them possible, and AC1 to AC5 of Bernstein, Hadzilacos and Goodman (1987), section 7.3.
+AC5 is a goal: once all failures are repaired, every participant decides.
 """
 
 from __future__ import annotations
@@ -142,7 +142,7 @@ def stability(view: View) -> str | None:
 
 @invariant("AC3", "commit only if all voted yes")
 def unanimity(view: View) -> str | None:
-    """Look for the promise of each participant on its disk.
+    """Look for the yes of each participant on its disk.
 
     The view does not show messages. So a participant that prepares and then votes no is not noticed here.
     """

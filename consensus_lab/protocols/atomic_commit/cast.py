@@ -51,7 +51,7 @@ def cast(
 ) -> Cast:
     """Servers of the class `server`, all willing except the `unwilling`. Raises ValueError.
 
-    Without `disks` the promise PREPARED is not judged. `punctual` adds USEFUL, for runs in which nothing is late.
+    Without `disks` the invariant PREPARED is not judged. `punctual` adds USEFUL, for runs in which nothing is late.
     `first` is the number in the address of the first server.
     """
     parameters = non_defaults(cast, locals())
@@ -59,12 +59,12 @@ def cast(
     refuse_unless(set(unwilling) <= set(names), f"unwilling must name some of {', '.join(names)}, as in s2+s3")
     refuse_unless(server is not None, "it has no server of its own: name your file or class, as in exercise.py:Server")
     make: Any = server
-    claims = [claim for claim in INVARIANTS if disks or claim is not preparation]
+    invariants = [each for each in INVARIANTS if disks or each is not preparation]
     return Cast(
         NAME,
         {name: make(name, names, name not in unwilling) for name in names},
         ((names[0], Begin()),),
-        (*claims, *[usefulness] * punctual),
+        (*invariants, *[usefulness] * punctual),
         parameters=parameters,
         eventually=(ANSWERED,),
         service=AtomicCommit(),

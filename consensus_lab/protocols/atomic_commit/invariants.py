@@ -1,4 +1,4 @@
-"""The promises of atomic commit. They read decisions, and whether a disk holds anything, but no field or record."""
+"""The invariants of atomic commit. They read decisions, and whether a disk holds anything, but no field or record."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The clock condition, and the two claims of a replicated state machine."""
+"""The clock condition, and the invariant and the goal of a replicated state machine."""
 
 from __future__ import annotations
 

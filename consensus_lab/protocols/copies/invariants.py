@@ -1,4 +1,4 @@
-"""The claims: consistency in every state, and an answer for every client or consistency at the end."""
+"""The invariant is consistency. The goal is an answer for every client, or else consistency at the end."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def same(view: View) -> str | None:
 
 @invariant("ANSWERED", "once all failures are repaired, every client is answered or refused")
 def answered(view: View) -> str | None:
-    """Consistent copies claim this. A copy that has crashed has forgotten its client."""
+    """This is the goal of consistent copies. A copy that has crashed has forgotten its client."""
     copies = ((address, process) for address, process in view.processes.items() if isinstance(process, ConsistentCopy))
     return next((f"{address}'s client still waits" for address, copy in copies if copy.writing or copy.reading), None)
 

@@ -44,8 +44,8 @@ def cast(
     proposed = numbers("accepted", accepted, current)
     quorum, weightless = voters_among(addresses, observers, weights, groups)
     processes: dict[Address, Process] = {
-        address: (peer or Peer)(sid, quorum, weightless, current_epoch=epoch, accepted_epoch=promised, last_zxid=zxid)
-        for sid, (address, epoch, promised, zxid) in enumerate(
+        address: (peer or Peer)(sid, quorum, weightless, current_epoch=epoch, accepted_epoch=latest, last_zxid=zxid)
+        for sid, (address, epoch, latest, zxid) in enumerate(
             zip(addresses, current, proposed, logged, strict=True), start=1
         )
     }

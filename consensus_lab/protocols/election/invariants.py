@@ -1,4 +1,4 @@
-"""The claims of an election, and its limits.
+"""The invariants of an election, and its limits.
 
 A server that stops looking has heard a quorum that supports its leader, and the leader's log is as good as those of the
 quorum. It is possible that two servers believe that they lead, because a voter may change its vote after it was

@@ -37,10 +37,11 @@ def cast(
     server: type[Server] | None = None,
     client: type[Client] | None = None,
 ) -> Cast:
-    """Servers s1 ..., of which s1 leads at first, and clients c1 ..., which request the `wishes` in turn. Each client
-    makes this number of `calls`, one after the other. `snapshot_every` counts slots; 0 means never. With
-    `primary_order` the cast also claims what ZAB claims. `server` and `client` replace the classes of the roles. Raises
-    ValueError for numbers or words that are not allowed.
+    """Servers s1 ..., of which s1 leads at first, and clients c1 ..., which request the `wishes` in turn.
+
+    Each client makes this number of `calls`, one after the other. `snapshot_every` counts slots; 0 means never.
+    `primary_order` adds ZAB's invariant LocalPrimaryOrder. `server` and `client` replace the classes of the roles.
+    Raises ValueError for numbers or words that are not allowed.
     """
     parameters = non_defaults(cast, locals())
     refuse_unless(reads in READS, f"reads must be one of {', '.join(READS)}, not {reads}")

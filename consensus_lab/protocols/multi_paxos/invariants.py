@@ -1,6 +1,6 @@
-"""The claims of Multi-Paxos about slots, replicas, and the answers that clients see.
+"""The invariants of Multi-Paxos about slots, replicas, and the answers that clients see.
 
-Lamport, Paxos Made Simple (2001), section 3: each slot is an instance of Paxos, so the claims about one decision hold
+Lamport, Paxos Made Simple (2001), section 3: each slot is an instance of Paxos, so the invariants of one decision hold
 for each slot. Van Renesse and Altinbuken (2015), section 2: R1 to R5 on replicas and A1 to A5 on acceptors.
 """
 

@@ -1,7 +1,7 @@
 """The ledger: all votes on disk and all announcements of replicas, and what is chosen in every slot.
 
 An acceptor forces each vote before it tells anybody, so its journal contains all votes that it ever cast. Each function
-is a summary (see `kernel.invariant`), so a claim is checked again only if one that it reads has changed.
+is a summary (see `kernel.invariant`), so an invariant is checked again only if one that it reads has changed.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def voted(view: View, server: Address) -> tuple[Accept, ...]:
 
 @lru_cache(maxsize=4096)
 def bare(accept: Accept) -> Accept:
-    """The proposal without `committed`, to compare it with others. One object for each, because claims ask often."""
+    """The proposal without `committed`, to compare it with others. Cached, because invariants ask often."""
     return Accept(accept.ballot, accept.slot, accept.command, 0)
 
 

@@ -1,9 +1,9 @@
-"""Primary order: a claim of ZAB that does not hold for Multi-Paxos.
+"""Primary order: an invariant of ZAB that does not hold for Multi-Paxos.
 
 Junqueira, Reed and Serafini (2011), sections 2 and 3: if the later proposals of a primary depend on its earlier ones,
 they must be delivered in its order and without gaps. Multi-Paxos decides each slot by itself. So of two proposals under
 way, the second may survive a crash of the leader and the first may not. This does no harm to commands that do not
-depend on others. The claim is checked only if the cast asks for it.
+depend on others. The invariant is checked only if the cast asks for it.
 """
 
 from __future__ import annotations

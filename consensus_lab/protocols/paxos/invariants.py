@@ -1,4 +1,4 @@
-"""The claims of Paxos, and the chain of stronger and stronger conditions from which the paper derives the protocol.
+"""The invariants of Paxos, with the chain of ever stronger conditions from which the paper derives the protocol.
 
 Lamport, Paxos Made Simple (2001): the three safety requirements of section 2.1, and P1 to P2c of section 2.2, under
 their own names. VotesSafe, OneValuePerBallot and ShowsSafeAt are the invariants of his TLA+ modules Voting and Paxos.
@@ -49,7 +49,7 @@ def agreement(view: View) -> str | None:
 def validity(view: View) -> str | None:
     """Look for the value among the requests of the cast and the wishes of the proposers.
 
-    After a crash a proposer may have forgotten its wish. Then this claims nothing.
+    After a crash a proposer may have forgotten its wish. Then nothing can be checked.
     """
     if not chosen(view) or any(has_forgotten_its_wish(view, address) for address, _ in view.cast.requests):
         return None

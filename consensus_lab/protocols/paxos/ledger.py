@@ -1,8 +1,8 @@
 """The ledger: all votes on the disks of the acceptors, and which values they choose.
 
 An acceptor forces each vote before it tells anybody. So its journal contains all votes that it ever cast, and the
-ledger knows the chosen value even if no process knows it yet. Each function is a summary (see `kernel.invariant`), so a
-claim is checked again only if one that it reads has changed.
+ledger knows the chosen value even if no process knows it yet. Each function is a summary (see `kernel.invariant`), so
+an invariant is checked again only if one that it reads has changed.
 """
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ def proposals(view: View) -> Iterator[tuple[Address, Accept]]:
 def chosen(view: View) -> tuple[Accept, ...]:
     """All proposals that a quorum has accepted, the lowest ballot first.
 
-    It is a safety claim that all have one value.
+    Agreement demands that all have one value.
     """
     voters: dict[Accept, list[Address]] = {}
     for acceptor, vote in votes(view):

@@ -1,4 +1,4 @@
-"""The claims of ping. There is none about Unknown, because then the seat may be booked or not."""
+"""The invariants of ping. There is none about Unknown, because then the seat may be booked or not."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Any replicated log, seen from outside: commands go in with `Submit`, and come out in one order with `Deliver`.
 
 Read `messages` first: it is all that a log must know. `cast` puts any such log into the simulator, with an
-`application` on each server and some `client`s, and `invariants` has its promises. `multi_paxos` is an example.
+`application` on each server and some `client`s, and `invariants` says what must hold. `multi_paxos` is an example.
 """
 
 from consensus_lab.protocols.replicated_log import messages

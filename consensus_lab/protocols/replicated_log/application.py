@@ -3,9 +3,9 @@
 An application lives in its server's process: it hears every `Deliver`, and loses its memory in the same crash. So it
 is a subclass of the server's class that looks at the announcements of each rule. It never reads the server's fields,
 and its own have names that no protocol would choose. It does three things: it confirms commands to clients, it
-announces a restart, so that claims know where the indexes must begin again, and it offers its state for snapshots.
+announces a restart, so that invariants know where the indexes begin again, and it offers its state for snapshots.
 
-Its state is simply the commands so far, as in ``b"a1 - b1"``, so a claim can tell whether a snapshot is right.
+Its state is simply the commands so far, as in ``b"a1 - b1"``, so an invariant can tell whether a snapshot is right.
 """
 
 from __future__ import annotations

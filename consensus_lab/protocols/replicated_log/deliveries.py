@@ -1,4 +1,4 @@
-"""What the servers of a log have delivered, read from their announcements. Claims, board and reports all use it."""
+"""What the servers of a log have delivered, read from their announcements. Invariants and the board use it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The promises of a replicated log. They read only what servers announce and whether they lead."""
+"""The invariants and goals of a replicated log. They read only what servers announce and whether they lead."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ COLUMNS = 8
 class Log(Service):
     """Clients submit commands, and servers answer by delivering them."""
 
-    lasting: ClassVar[tuple[str, ...]] = tuple(claim.name for claim in INVARIANTS)
+    lasting: ClassVar[tuple[str, ...]] = tuple(each.name for each in INVARIANTS)
 
     def request(self, cast: Cast, number: int, below: Callable[[int], int]) -> Asked:
         return ((cast.clients[below(len(cast.clients))], NewCommand()),) if cast.clients else ()

@@ -2,7 +2,7 @@
 
 Skeen (1981); Bernstein, Hadzilacos and Goodman (1987), section 7.5: five rounds and 5n messages until all have decided.
 As in two-phase commit, n acknowledgements follow, so that the coordinator can forget the transaction. Every change of
-state is forced: a participant's promise, its execution and its decision; the coordinator's PreCommit and its decision.
+state is forced: a participant's vote, its execution and its decision; the coordinator's PreCommit and its decision.
 The variants differ only after a failure.
 """
 

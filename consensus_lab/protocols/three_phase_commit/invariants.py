@@ -1,7 +1,7 @@
-"""The claims of three-phase commit: atomic commitment, and that uncertain participants need not wait.
+"""The invariants of three-phase commit: atomic commitment, and that uncertain participants need not wait.
 
 NB is the nonblocking rule of Bernstein, Hadzilacos and Goodman (1987), section 7.5. No node commits while a participant
-is uncertain, so uncertain participants that are left alone may abort. The claims hold for crashes only. If messages are
+is uncertain, so uncertain participants that are left alone may abort. All this holds for crashes only. If messages are
 lost or the network splits, NB fails first, and AC1 after it.
 """
 

@@ -56,7 +56,7 @@ class CanCommit:
 
 @message
 class Yes:
-    """Participant to coordinator: I could, and I promise to. Bernstein, Hadzilacos and Goodman (1987), section 7.5."""
+    """Participant to coordinator: I could, and I will. Bernstein, Hadzilacos and Goodman (1987), section 7.5."""
 
     tx: str
 

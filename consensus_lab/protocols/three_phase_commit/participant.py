@@ -84,7 +84,7 @@ class Participant(Process):
             self.refuse(question.tx, ctx)
 
     def agree(self, tx: str, ctx: Context) -> None:
-        """Force a promise and vote yes.
+        """Force a record of the vote, and vote yes.
 
         The yes must survive a crash, because the others may commit without asking again.
         """

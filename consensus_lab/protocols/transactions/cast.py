@@ -22,8 +22,8 @@ def cast(
 ) -> Cast:
     """The clients t1 and t2, and the store. `work` names their programs: sum, read-twice, list-twice, deposits.
 
-    The claims are the same at every `level`, so a search shows what a weaker level lets through. `store` and `client`
-    replace the library's classes. Raises ValueError for another word.
+    The invariants are the same at every `level`, so a search shows what a weaker level lets through. `store` and
+    `client` replace the library's classes. Raises ValueError for another word.
     """
     parameters = non_defaults(cast, locals())
     refuse_unless(level in LEVELS, f"level must be one of {', '.join(LEVELS)}, not {level}")

@@ -1,4 +1,4 @@
-"""The claims of two-phase commit: AC1 to AC4 of atomic commitment. It may block, so it claims nothing about waiting."""
+"""The invariants of two-phase commit: AC1 to AC4 of atomic commitment. It may block, so none is about waiting."""
 
 from consensus_lab.protocols.commitment import INVARIANTS
 

@@ -1,4 +1,4 @@
-"""What the attempts should keep. That a value is chosen at all is no claim here: the votes may split."""
+"""What the attempts should keep. That a value is chosen at all is not a goal here: the votes may split."""
 
 from __future__ import annotations
 

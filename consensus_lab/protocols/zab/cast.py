@@ -139,9 +139,9 @@ def _peers(
     peer: type[Peer], quorum: Quorum, weightless: frozenset[Address], settings: Settings, disks: dict[Address, Disk]
 ) -> dict[Address, Process]:
     servers: dict[Address, Process] = {}
-    for sid, (address, (log, current, promised)) in enumerate(disks.items(), start=1):
+    for sid, (address, (log, current, accepted)) in enumerate(disks.items(), start=1):
         servers[address] = server = peer(
-            sid, quorum, weightless, settings=settings, history=log, current_epoch=current, accepted_epoch=promised
+            sid, quorum, weightless, settings=settings, history=log, current_epoch=current, accepted_epoch=accepted
         )
         if isinstance(server, ChangingPeer):
             voters = tuple(sorted(quorum.members))
@@ -171,7 +171,7 @@ def _checked(settings: Settings) -> Settings:
 
 def _check_epochs(quorum: Quorum, disks: dict[Address, Disk]) -> None:
     latest = max(current for _, current, _ in disks.values())
-    begun = quorum.reached(address for address, (_, _, promised) in disks.items() if promised >= latest)
+    begun = quorum.reached(address for address, (_, _, accepted) in disks.items() if accepted >= latest)
     refuse_unless(begun, f"some server is in epoch {latest}, so a quorum must have accepted it")
 
 
@@ -218,13 +218,13 @@ def _disks(
     histories = [_history(application, text) for text in per_server("logs", logs, servers, "")]
     last = [history.last_logged.epoch for history in histories]
     current = numbers("epochs", epochs, last)
-    promised = numbers("accepted", accepted, [max(current)] * servers)
-    for server, (history, epoch, promise) in enumerate(zip(histories, current, promised, strict=True), start=1):
-        fits = history.last_logged.epoch <= epoch <= promise
+    proposed = numbers("accepted", accepted, [max(current)] * servers)
+    for server, (history, epoch, latest) in enumerate(zip(histories, current, proposed, strict=True), start=1):
+        fits = history.last_logged.epoch <= epoch <= latest
         refuse_unless(
             fits, f"n{server}: from its last transaction's epoch to currentEpoch to acceptedEpoch none may be smaller"
         )
-        yield history, epoch, promise
+        yield history, epoch, latest
 
 
 def _history(application: str, text: str) -> History:

@@ -1,6 +1,6 @@
-"""Claims about the disks of servers that crash and come back.
+"""Invariants about the disks of servers that crash and come back.
 
-The specification Zab.tla assumes a disk that never fails. These claims say what a server needs instead.
+The specification Zab.tla assumes a disk that never fails. These invariants say what a server needs instead.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The claims of ZAB: the ten invariants of Apache ZooKeeper's specification Zab.tla, with their names.
+"""The invariants of ZAB: the ten of Apache ZooKeeper's specification Zab.tla, with their names.
 
 Junqueira, Reed and Serafini (2011), section 3. A transaction is delivered if a server knows that it is committed.
-`durability` has more claims, which are about disks.
+`durability` has more, which are about disks.
 """
 
 from __future__ import annotations
