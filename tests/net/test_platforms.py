@@ -7,10 +7,11 @@ import subprocess
 import sys
 from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from consensus_lab.net.platforms import disk, event_loop, processes
+from consensus_lab.net.platforms import disk, event_loop, processes, windows
 
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
 
@@ -28,6 +29,26 @@ def test_bytes_are_written_as_they_are_and_at_their_place(tmp_path: Path):
     disk.sync_path(tmp_path / "log")
     disk.sync_path(tmp_path)
     assert (tmp_path / "log").read_bytes() == b"\n\x1a\r\n\0\0"
+
+
+def test_a_file_grows_by_zeros_even_if_windows_fills_it_with_old_data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    def kernel32(name: str, file: int, size: Any = None, *_: object) -> None:
+        if name == "SetFilePointerEx":
+            os.lseek(file, size.value, os.SEEK_SET)
+        else:
+            size, end = os.lseek(file, 0, os.SEEK_CUR), os.lseek(file, 0, os.SEEK_END)
+            disk.write_all(file, b"old\0\0\0\0\0\0\0\0old"[: size - end])
+
+    monkeypatch.setattr(windows, "_call", kernel32)
+    monkeypatch.setattr(windows, "_handle_of", int)
+    monkeypatch.setattr(windows, "READ_AT_ONCE", 4)
+    file = disk.open_file(tmp_path / "log", os.O_RDWR | os.O_CREAT)
+    disk.write_all(file, b"head")
+    os.lseek(file, 2, os.SEEK_SET)
+    windows.resize(file, 18)
+    disk.write_all(file, b"A")
+    os.close(file)
+    assert (tmp_path / "log").read_bytes() == b"heAd" + bytes(14)
 
 
 def test_a_lock_keeps_others_out_until_its_process_is_killed_and_lets_them_read(tmp_path: Path):

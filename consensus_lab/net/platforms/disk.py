@@ -93,7 +93,7 @@ def write_all(descriptor: int, data: bytes) -> None:
 
 
 def resize(descriptor: int, size: int) -> None:
-    """Cut a file, or extend it with zeros."""
+    """Cut a file that is open for reading and writing, or extend it with zeros."""
     (windows.resize if WINDOWS else os.ftruncate)(descriptor, size)
 
 

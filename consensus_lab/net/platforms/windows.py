@@ -28,6 +28,7 @@ ERROR_LOCK_VIOLATION = 33
 EXTENDED_LIMIT_INFORMATION = 9
 EXTENDED_LIMITS = struct.Struct("16xI124x" if sys.maxsize > 1 << 32 else "16xI92x")  # all but the flags are zero
 RETURN_HANDLES = ("CreateFileW", "CreateJobObjectW", "OpenProcess")
+READ_AT_ONCE = 1 << 20  # bytes
 
 _ctypes: Any = ctypes  # on other systems the type checker does not know its names for Windows
 
@@ -77,10 +78,20 @@ def move(source: Path, target: Path) -> None:
 
 
 def resize(descriptor: int, size: int) -> None:
-    """Set the size of a file, and keep its position. `os.ftruncate` would write all new zeros, a page at a time."""
+    """Cut a file or extend it with zeros, and keep its position. It must be open for reading, too.
+
+    `os.ftruncate` would write all new zeros, a page at a time. SetEndOfFile writes nothing, but does not promise what
+    the new part holds. So that part is read, which is fast, and overwritten only where it is not zero.
+    """
     handle, position = _handle_of(descriptor), os.lseek(descriptor, 0, os.SEEK_CUR)
+    end = os.lseek(descriptor, 0, os.SEEK_END)
     _call("SetFilePointerEx", handle, c_int64(size), None, os.SEEK_SET)
     _call("SetEndOfFile", handle)
+    os.lseek(descriptor, end, os.SEEK_SET)
+    while found := os.read(descriptor, READ_AT_ONCE):
+        if found != (zeros := bytes(len(found))):
+            os.lseek(descriptor, -len(found), os.SEEK_CUR)
+            os.write(descriptor, zeros)  # after a short write, the next round finds the rest
     os.lseek(descriptor, position, os.SEEK_SET)
 
 
