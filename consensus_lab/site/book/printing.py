@@ -8,12 +8,14 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Collection
+from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 
 from consensus_lab.kernel.extras import install_command
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.platforms.processes import end_group, start_group
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.edition import CHINESE
 from consensus_lab.site.errors import BuildFailed
@@ -24,6 +26,8 @@ BROWSERS = (
 )
 FLAGS = ("--headless", "--disable-background-networking", "--no-pdf-header-footer", "--font-render-hinting=none")
 BOOK, PLACE = "book.pdf", "<!-- book -->"
+MOST_MINUTES = 20  # for one print
+LOOK_EVERY = 0.5  # seconds
 
 
 def printer() -> str:
@@ -71,7 +75,26 @@ def _print(html: str, book: Path, flag: str) -> None:
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
         command = [printer(), *FLAGS, flag, *as_root, f"--user-data-dir={profile}"]
         command += [f"--print-to-pdf={book}", page.as_uri()]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False)
+        said = _run_until_printed(command, book)
     page.unlink()
-    if not book.exists():
-        raise BuildFailed(f"{command[0]} has not printed the book:\n{done.stderr[-1000:]}")
+    if not _is_whole(book):
+        book.unlink(missing_ok=True)
+        raise BuildFailed(f"{command[0]} has not printed the book:\n{said[-1000:]}")
+
+
+def _run_until_printed(command: list[str], book: Path) -> str:
+    """Returns why the book may be missing. On macOS Chrome can write it and then never exit, so we watch the file."""
+    with start_group(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as browser:
+        try:
+            for _ in range(int(MOST_MINUTES * 60 / LOOK_EVERY)):
+                with suppress(subprocess.TimeoutExpired):
+                    return browser.communicate(timeout=LOOK_EVERY)[1].decode(errors="replace")
+                if _is_whole(book):
+                    return ""
+            return f"it did not finish within {MOST_MINUTES} minutes"
+        finally:
+            end_group(browser)
+
+
+def _is_whole(book: Path) -> bool:
+    return book.exists() and book.read_bytes().rstrip().endswith(b"%%EOF")
