@@ -3,10 +3,14 @@
 (function (lab) {
   "use strict";
 
-  const KEY = "consensus-lab-done";
+  // The key contains the site's path, so two courses on one host do not collide. Versions up to 0.4 have one key for the
+  // whole host. Nothing tells whose ticks those are, so each course takes a copy at the first visit and leaves them there.
+  const KEY = `consensus-lab:${new URL("../", document.currentScript.src).pathname}:done`, OLD_KEY = "consensus-lab-done";
+  const stored = () => localStorage.getItem(KEY) ?? localStorage.getItem(OLD_KEY) ?? "[]";
+  try { if (!localStorage.getItem(KEY)) localStorage.setItem(KEY, stored()); } catch { /* full or forbidden */ }
 
   function done() {
-    try { return new Set(JSON.parse(localStorage.getItem(KEY)) || []); } catch { return new Set(); }
+    try { return new Set(JSON.parse(stored()) || []); } catch { return new Set(); }
   }
 
   function mark() {

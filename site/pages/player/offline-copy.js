@@ -31,12 +31,19 @@
   const published = async () => (await fromHost(LIST, Date.now())).json();
   const listOf = async (build) => (await caches.match(address(LIST), { cacheName: PREFIX + build }))?.json();
 
-  async function download(file, checksum) {
+  // If a host sends a .tgz with "Content-Encoding: gzip", the browser unpacks it, and the page never sees the bytes that
+  // have the checksum. Only their number can be compared, if the host tells it. worker.js reads either form.
+  function isUnpacked(file, bytes, { headers }, size) {
+    const isTar = new TextDecoder().decode(bytes.slice(257, 262)) === "ustar";
+    return file.endsWith(".tgz") && isTar && Number(headers.get("Content-Length") ?? size) === size;
+  }
+
+  async function download(file, checksum, size) {
     const response = await fromHost(file, checksum);
     const bytes = await response.arrayBuffer();
     const digest = Array.from(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)), (byte) => byte.toString(16).padStart(2, "0"));
     // Some hosts add lines of their own to each page, so a page need not have its checksum.
-    if (!file.endsWith(".html") && !digest.join("").startsWith(checksum)) throw changed();
+    if (!file.endsWith(".html") && !digest.join("").startsWith(checksum) && !isUnpacked(file, bytes, response, size)) throw changed();
     return new Response(bytes, { headers: { "Content-Type": response.headers.get("Content-Type") || "" } });
   }
 
@@ -50,7 +57,7 @@
         const [file, [checksum, size]] = left.pop();
         if (!await cache.match(address(file))) {
           const same = older?.files[file]?.[0] === checksum && await caches.match(address(file), { cacheName: PREFIX + older.build });
-          await cache.put(address(file), same || await download(file, checksum));
+          await cache.put(address(file), same || await download(file, checksum, size));
         }
         tell(done += size, total);
       }

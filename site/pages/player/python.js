@@ -7,6 +7,7 @@
   const WORKER = new URL("worker.js", document.currentScript.src), BASE = new URL("../laboratory/", WORKER).href;
   const BOOT = 300; // seconds: after some failures Pyodide waits for ever
   const PATIENCE = 30; // for an answer, and between two signs of life
+  const STORAGE = 5; // for reading or writing a snapshot
 
   // -- files and snapshots ---------------------------------------------------------------------------------------------
 
@@ -40,8 +41,10 @@
   }
 
   // A snapshot of Python's memory spares later visits all imports. Storage that is full or forbidden only costs time.
+  // So does storage that never answers: in Safari, the transaction of a suspended tab can block those of all others.
   function stored(mode, act) {
-    return new Promise((resolve, reject) => {
+    const late = new Promise((resolve) => setTimeout(() => resolve(null), 1000 * STORAGE));
+    const answer = new Promise((resolve, reject) => {
       const opening = indexedDB.open("consensus-lab-python", 1);
       opening.onupgradeneeded = () => opening.result.createObjectStore("snapshots");
       opening.onsuccess = () => resolve(opening.result);
@@ -52,6 +55,7 @@
       transaction.onabort = reject;
       database.close();
     })).catch(() => null);
+    return Promise.race([answer, late]);
   }
 
   // -- one Python ------------------------------------------------------------------------------------------------------
