@@ -6,7 +6,7 @@ A recipe is a class with a coroutine `play(zk)`, which two or more clients run o
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.grading.exercise_checks import script
@@ -15,7 +15,6 @@ from consensus_lab.grading.judged import tally
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.invariant import View
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.old_names import names_of
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.claims import clients_of
@@ -87,7 +86,3 @@ def not_written(asks: NotImplementedError, question: object) -> NotWritten:
             question=question,
         )
     )
-
-
-if not TYPE_CHECKING:
-    __getattr__ = names_of(__name__)  # 0.2.0 had `same_answers` and `events_heard` here

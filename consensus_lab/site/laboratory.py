@@ -43,12 +43,12 @@ UNUSED = re.compile(r"pygments/lexers/(?!(__init__|_mapping|python|diff)\.py)|ka
 """The files of these libraries that grading never reads."""
 FOLDER = "laboratory"
 NEEDED = (
-    *("__init__.py", "old_names.py", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
+    *("__init__.py", "old_versions", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
     *("zookeeper", "board", "problems", "site/__init__.py", "site/browser"),
 )
 """What runs in the reader's browser."""
 FOR_LESSONS = (
-    *("grading", "net", "old_versions", "exit_codes.py", "site/browser/grading"),
+    *("grading", "net", "exit_codes.py", "site/browser/grading"),
     *("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect"),
 )
 """What only lessons load. Their tests import the real servers, even where those cannot run."""

@@ -12,7 +12,7 @@ from tests.conftest import REPO
 pytestmark = pytest.mark.long
 
 LAYERS = (
-    *("old_names", "kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios"),
+    *("kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "simulation", "serve")),
     *("zookeeper/testing", "exit_codes"),
     *("mutants", "grading", "analysis", "sweep", "tui", "site", "cli"),

@@ -5,15 +5,12 @@ assigned one moment between its call and its return, so that the operations, don
 that the clients got (Herlihy and Wing, TOPLAS 1990).
 """
 
-from typing import TYPE_CHECKING
-
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Operation
 from consensus_lab.check.linearizability.judge import HistoryRuling, HistoryVerdict, PartVerdict, judge
 from consensus_lab.check.linearizability.minimise import Window, minimise
 from consensus_lab.check.linearizability.models import MODELS, Model
 from consensus_lab.check.linearizability.recorder import Recorder
 from consensus_lab.check.linearizability.service import with_service
-from consensus_lab.old_names import names_of
 
 __all__ = [
     "MODELS",
@@ -30,6 +27,3 @@ __all__ = [
     "minimise",
     "with_service",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = names_of(__name__)  # `HistoryRuling` and `HistoryVerdict` had shorter names in version 0.1.0

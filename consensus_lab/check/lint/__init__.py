@@ -4,14 +4,11 @@ A rule must depend only on its state and its message. Searches, replays and all 
 `source` and `rules` read the text of a class without running it. `trial` runs it.
 """
 
-from typing import TYPE_CHECKING
-
 from consensus_lab.check.lint.finding import Finding, sorted_findings
 from consensus_lab.check.lint.recipes import is_not_awaited, is_wrong_on_servers, lint_recipes
 from consensus_lab.check.lint.rules import is_nondeterministic, lint_source
 from consensus_lab.check.lint.source import Source
 from consensus_lab.check.lint.trial import Trial, TrialStep, differences, try_out
-from consensus_lab.old_names import names_of
 
 __all__ = [
     "Finding",
@@ -27,6 +24,3 @@ __all__ = [
     "sorted_findings",
     "try_out",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = names_of(__name__)  # up to version 0.3.0, `TrialStep` and `sorted_findings` had other names

@@ -1,0 +1,63 @@
+"""The table of old import paths: the script that writes it, and where its rows lead."""
+
+import importlib
+
+import pytest
+
+from consensus_lab.old_versions.import_paths import moved
+from tests.released.moves import rows
+
+VOTE = 'def count(votes, members):\n    """Whether most members agree."""\n    return len(votes) > len(members) // 2\n'
+TIMER = 'class Timer:\n    """Fires once, after some seconds."""\n    seconds: float = 1.0\n'
+LIMIT = "LIMIT = 3\n"
+
+
+@pytest.mark.parametrize(
+    ("now", "expected"),
+    [
+        ({"a/votes.py": VOTE + TIMER + LIMIT}, {}),
+        ({"b/votes.py": VOTE + TIMER + LIMIT}, {"a.votes": "b.votes"}),
+        ({"a/__init__.py": LIMIT + VOTE + TIMER}, {"a.votes": "a"}),
+        ({"a/votes.py": VOTE + LIMIT, "a/time.py": TIMER}, {"a.votes:Timer": "a.time:Timer"}),
+        ({"a/one.py": VOTE + LIMIT, "a/two.py": TIMER}, {"a.votes": "a.one", "a.votes:Timer": "a.two:Timer"}),
+        ({"a/votes.py": VOTE + LIMIT + TIMER.replace("Timer", "Alarm")}, {"a.votes:Timer": "a.votes:Alarm"}),
+        ({"a/votes.py": TIMER + LIMIT, "b/other.py": "def count(text):\n    return text.count(' ')\n"}, {}),
+        ({"a/__init__.py": '"""A package."""\n'}, {"a.votes": "a"}),
+    ],
+    ids=["same", "moved", "folded", "one name moved", "split", "renamed", "a stranger of that name", "deleted"],
+)
+def test_the_script_finds_where_things_went(now: dict[str, str], expected: dict[str, str]):
+    assert rows({"a/votes.py": VOTE + TIMER + LIMIT}, now) == expected
+
+
+@pytest.mark.long
+def test_every_row_leads_to_something():
+    lost = []
+    for old in moved():
+        module, _, name = old.partition(":")
+        try:
+            getattr(importlib.import_module(module), name or "__name__")
+        except (ImportError, AttributeError):
+            lost.append(old)
+    assert lost == [], "run 'python -m tests.released.moves'"
+
+
+@pytest.mark.long
+def test_no_old_path_hides_a_name_of_today():
+    """Python stores an imported module in its parent, where it would replace a function or a table of that name."""
+    hidden = []
+    for old in (path for path in moved() if ":" not in path):
+        parent, _, last = old.rpartition(".")
+        before = vars(importlib.import_module(parent)).get(last)
+        if importlib.import_module(old) is not vars(importlib.import_module(parent))[last]:
+            continue  # a module of today, whose package has put a function in its place
+        if before is not None and before is not importlib.import_module(old):
+            hidden.append(old)
+    assert hidden == []
+
+
+def test_a_name_that_never_was_there_is_an_ordinary_error():
+    with pytest.raises(ImportError, match="cannot import name 'nothing'"):
+        exec("from consensus_lab.lab.catalogue import nothing")
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module("consensus_lab.serve.nothing")
