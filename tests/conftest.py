@@ -1,16 +1,21 @@
 """What every test may ask of the machine it runs on: the real programs, and the other Pythons."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache
+from itertools import chain, product, repeat
 from pathlib import Path
 from typing import NoReturn
 
 import pytest
 
+from consensus_lab.kernel.message import defaults_of
+from consensus_lab.kernel.notation import without_defaults
 from consensus_lab.sim.trace_files import Filing, filing
 from tests import kinds_of_tests
 
@@ -62,7 +67,7 @@ def golden(request: pytest.FixtureRequest) -> Callable[[Path, str], None]:
 
 
 def check_golden(path: Path, text: str, *, record: bool) -> None:
-    """Hold `text` against a golden file, byte for byte, or write it there."""
+    """Hold `text` against a golden file, or write it there. They must be equal but for fields with their defaults."""
     name = path.relative_to(REPO) if path.is_relative_to(REPO) else path
     if record:
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -70,7 +75,33 @@ def check_golden(path: Path, text: str, *, record: bool) -> None:
         return
     assert path.is_file(), f"there is no golden file {name}; pytest --record writes it"
     held = path.read_bytes().decode()
+    text = as_recorded(text, held)
     assert text == held, f"{name} holds something else; if the new text is right, pytest --record writes it"
+
+
+def as_recorded(text: str, held: str) -> str:
+    """`text` with the line of `held` wherever the two differ only in fields that have their defaults.
+
+    A text does not say which class a name means: Paxos and Multi-Paxos each have a Promise. So each one is tried.
+    """
+    if text == held:
+        return text
+    kinds: dict[str, list[type]] = defaultdict(list)
+    for kind in (*object.__subclasses__(), *tuple.__subclasses__()):
+        for each in with_subclasses(kind) if kind.__module__.startswith(("consensus_lab.", "tests.")) else ():
+            kinds[each.__name__] += [each] if defaults_of(each) else []
+
+    def alike(line: str, old: str) -> bool:
+        names = [name for name in set(re.findall(r"(\w+)\(", line)) if kinds[name]]
+        meanings = (dict(zip(names, each, strict=True)) for each in product(*map(kinds.__getitem__, names)))
+        return any(without_defaults(line, words) == without_defaults(old, words) for words in meanings)
+
+    pairs = zip(text.split("\n"), chain(held.split("\n"), repeat("")), strict=False)
+    return "\n".join(old if line == old or alike(line, old) else line for line, old in pairs)
+
+
+def with_subclasses(kind: type) -> list[type]:
+    return [kind, *(each for child in type.__subclasses__(kind) for each in with_subclasses(child))]
 
 
 def needs(tool: str) -> str:

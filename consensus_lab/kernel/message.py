@@ -27,11 +27,29 @@ def message(cls: type[T]) -> type[T]:
 @dataclass_transform(frozen_default=True)
 def value(cls: type[T]) -> type[T]:
     """Make a class a frozen dataclass with slots and a fast `__init__`."""
-    has_its_own = "__init__" in vars(cls)
+    own = set(vars(cls))
     kind = dataclass(frozen=True, slots=True)(cls)
-    if not has_its_own:
+    if "__init__" not in own:
         _fill_slots_directly(kind)
+    if "__setstate__" not in own:
+        cast(Any, kind).__setstate__ = _unpickle
     return kind
+
+
+def defaults_of(kind: Any) -> dict[str, Any]:
+    """The defaults of a message or a NamedTuple, by field. A stored value that lacks a field means its default."""
+    if not is_dataclass(kind):
+        return dict(getattr(kind, "_field_defaults", {}))
+    made = {part.name: part.default_factory() for part in fields(kind) if part.default_factory is not MISSING}
+    return {part.name: part.default for part in fields(kind) if part.default is not MISSING} | made
+
+
+def _unpickle(made: Any, state: list[Any]) -> None:
+    """Fill a message from a pickle, such as a failing case, which may be older than its last fields."""
+    parts = fields(made)
+    known = defaults_of(type(made)) if len(state) < len(parts) else {}
+    for name, content in (known | {part.name: each for part, each in zip(parts, state, strict=False)}).items():
+        object.__setattr__(made, name, content)
 
 
 def _fill_slots_directly(kind: Any) -> None:

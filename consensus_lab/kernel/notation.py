@@ -9,7 +9,8 @@ from __future__ import annotations
 import ast
 import keyword
 import math
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache
@@ -17,7 +18,8 @@ from types import ModuleType
 from typing import Any
 
 from consensus_lab.kernel.bad_input import cited
-from consensus_lab.kernel.message import Disconnected, Recovered, Start, is_hashable
+from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of, is_hashable
+from consensus_lab.kernel.typed_text import QUOTED
 
 Vocabulary = Mapping[str, type]
 CONSTANTS = {"None": None, "True": True, "False": False, "∅": None, "inf": math.inf, "nan": math.nan}
@@ -111,6 +113,68 @@ def _is_plain(one: Any, other: Any) -> bool:
 @cache
 def field_names(kind: Any) -> tuple[str, ...] | None:
     return tuple(field.name for field in fields(kind)) if is_dataclass(kind) else None
+
+
+def same_values(stored: str, text: str, values: Iterable[Any]) -> bool:
+    """Whether a stored text says the same as `text`, in which these values are written.
+
+    The stored one may be older than some fields. A field that it lacks means its default.
+    """
+    if stored == text:
+        return True
+    kinds = {kind.__name__: kind for kind in _kinds_in(values)}
+    return without_defaults(stored, kinds) == without_defaults(text, kinds)
+
+
+def _kinds_in(values: Iterable[Any]) -> Iterator[type]:
+    for value in values:
+        yield type(value)
+        if isinstance(value, Mapping):
+            yield from _kinds_in(value.items())
+        elif isinstance(value, tuple | list | Set):
+            yield from _kinds_in(value)
+        else:
+            yield from _kinds_in(parts_of(value))
+
+
+def parts_of(value: Any) -> list[Any]:
+    """The values of a message's fields; empty for anything else."""
+    kind: Any = type(value)
+    return [getattr(value, name) for name in field_names(kind) or ()]
+
+
+TOKEN = re.compile(rf"(?<!\w)b?(?:{QUOTED})|\w*[(\[{{]|\w+|, |.", re.DOTALL)
+
+
+def without_defaults(text: str, words: Vocabulary) -> str:
+    """A normal form for comparisons: in each value of these classes, all fields are named and defaults are left out.
+
+    So ``Yes(T1)`` and ``Yes(tx=T1, lease=0)`` both become ``Yes(tx=T1)``. It follows brackets and quotes only, and does
+    not `parse`, because values stand among other words, and some of them, such as ``Saved(zxid 5)``, cannot be read.
+    """
+    unclosed = [("", [""])]  # each opening bracket with the name before it, and the parts between its commas
+    for token in TOKEN.findall(text):
+        if token[-1] in "([{":
+            unclosed.append((token, [""]))
+        elif token == ", ":
+            unclosed[-1][1].append("")
+        elif token in ")]}" and len(unclosed) > 1:
+            opening, parts = unclosed.pop()
+            unclosed[-1][1][-1] += opening + ", ".join(_not_default(words.get(opening[:-1]), parts, words)) + token
+        else:
+            unclosed[-1][1][-1] += token
+    return "".join(opening + ", ".join(parts) for opening, parts in unclosed)
+
+
+def _not_default(kind: Any, parts: list[str], words: Vocabulary) -> list[str]:
+    """The fields that differ from their defaults, with names. A class with `written` decides that itself."""
+    defaults = {} if hasattr(kind, "written") else defaults_of(kind)
+    names = [*getattr(kind, "__match_args__", ()), *defaults]
+    if not defaults or len(parts) > len(names):
+        return parts
+    usual = {f"{name}={without_defaults(render(default), words)}" for name, default in defaults.items()}
+    named = (part if re.match(r"\w+=", part) else f"{names[at]}={part}" for at, part in enumerate(parts) if part)
+    return [part for part in named if part not in usual]
 
 
 def vocabulary(*modules: ModuleType) -> dict[str, type]:

@@ -14,7 +14,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Any
 
-from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.notation import render, same_values
 
 NOTHING = ("None", "nothing")
 
@@ -48,7 +48,7 @@ def _fits(tree: ast.expr, value: Any) -> bool:
             return len(items) == len(value) and all(map(_fits, items, value))
         case ast.Set(elts=items) if isinstance(value, Set):
             return len(items) == len(value) and all(any(_fits(item, each) for each in value) for item in items)
-    return ast.unparse(tree) in {render(value), *_names(value)}
+    return (text := ast.unparse(tree)) in _names(value) or same_values(text, render(value), [value])
 
 
 def _names(value: Any) -> Sequence[str]:

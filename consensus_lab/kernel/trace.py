@@ -2,7 +2,7 @@
 
 The text is for people and for diffs. It contains no classes, so it can be replayed after the code has changed: `read`
 returns lines, and `sim.pickers.Replay` looks for the choice whose text fits best. If a message was edited, its name
-is enough.
+is enough, and a field that a line lacks means its default.
 """
 
 from __future__ import annotations

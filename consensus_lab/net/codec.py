@@ -18,6 +18,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import Any, NoReturn
 
+from consensus_lab.kernel.message import defaults_of
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.net.errors import MalformedError, UnencodableError
 
@@ -173,8 +174,12 @@ def record_writer(
 def record_reader(name: str, names: tuple[str, ...], kind: type, readers: dict[str, Reader]) -> Reader:
     """For Yes(tx): ``lambda item: kind(item[1]) if len(item) == 2 else misfit(item)``; a list in it is read."""
 
-    def misfit(item: list[Any]) -> NoReturn:
-        raise MalformedError(f"{name} is written {name}({', '.join(names)}), not with {len(item) - 1} fields")
+    def misfit(item: list[Any]) -> Any:
+        """A record in a journal may be older than the last fields of its class. They get their defaults."""
+        if len(item) > len(names) or not defaults_of(kind).keys() >= set(names[len(item) - 1 :]):
+            raise MalformedError(f"{name} is written {name}({', '.join(names)}), not with {len(item) - 1} fields")
+        read = (each if type(each) is not list else readers[each[0]](each) for each in item[1:])
+        return kind(**dict(zip(names, read, strict=False)))
 
     by_name = any(field.kw_only for field in fields(kind)) if is_dataclass(kind) else False
     parts = ", ".join(

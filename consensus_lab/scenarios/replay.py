@@ -12,6 +12,7 @@ from pathlib import Path
 
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.cast import unquoted
+from consensus_lab.kernel.notation import parts_of, same_values
 from consensus_lab.kernel.trace import BadText, Record, StepLine, read
 from consensus_lab.kernel.typed_text import version_in
 from consensus_lab.scenarios.catalogue import make_cast, words_of
@@ -145,21 +146,17 @@ def beginning(target: str) -> str:
 
 
 def change_in(line: StepLine, step: WorldStep) -> str | None:
-    """The line, and what happens now instead. None if they are the same."""
+    """The line, and what happens now instead. None if they are the same. A line may give only the name of a message."""
     where = f"from line {line.number} on it differs from the record: there it was"
-    if differs(line, step):
-        return f"{where} '{line.choice}', and now it is '{step.choice}'"
-    if line.outcome and _without_notes(line.outcome) != _without_notes(step.outcome):
-        return f"{where} '{line.outcome}', and now it is '{step.outcome}'"
+    taken, outcome = str(step.choice), step.outcome
+    if not (taken.startswith(f"{line.choice}(") or same_values(line.choice, taken, parts_of(step.choice))):
+        return f"{where} '{line.choice}', and now it is '{taken}'"
+    values = (part for effect in (*step.asked, *step.freed) for part in parts_of(effect))
+    if line.outcome and not same_values(_without_notes(line.outcome), _without_notes(outcome), values):
+        return f"{where} '{line.outcome}', and now it is '{outcome}'"
     return None
 
 
 def _without_notes(outcome: str) -> str:
     """A note changes nothing in a run. If it was the first effect, the colon after the rule has gone with it."""
-    return NOTE.sub("", outcome).replace(": ", "; ")
-
-
-def differs(line: StepLine, step: WorldStep) -> bool:
-    """Whether the step differs from the line. A line may contain only the name of a message."""
-    taken = str(step.choice)
-    return line.choice != taken and not taken.startswith(f"{line.choice}(")
+    return re.sub(r"^(\S+): ", r"\1; ", NOTE.sub("", outcome))

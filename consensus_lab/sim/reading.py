@@ -13,7 +13,7 @@ from typing import Any
 
 from consensus_lab.kernel import Links
 from consensus_lab.kernel.message import unchanging
-from consensus_lab.kernel.notation import Vocabulary, parse, render
+from consensus_lab.kernel.notation import Vocabulary, parse, render, same_values
 from consensus_lab.kernel.short_forms import means
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.faults import (
@@ -145,6 +145,8 @@ class _Reader:
         matching = self.matching(messages, wanted)
         if not matching:
             raise Impossible(choice, f"no {wanted.strip()} is {where}", self.world.moves())
+        if len(matching) > 1:  # a text that is older than a field means the message in which that has its default
+            matching = [each for each in matching if same_values(wanted.strip(), render(each), [each])] or matching
         if len(matching) > 1:
             several = ", ".join(map(render, matching))
             hint = "; write 'oldest' or 'newest' before its name" if where == IN_FLIGHT else ""
