@@ -20,6 +20,7 @@ from consensus_lab.kernel.effect import Decide, Send
 from consensus_lab.kernel.trace import BadText
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned
 from consensus_lab.scenarios.costs import left
+from consensus_lab.scenarios.descriptor import descriptor_of, descriptors
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.targets import steps_of_target
 from consensus_lab.scenarios.user_files import BadInput, read_text
@@ -125,7 +126,8 @@ def _read_off(cast: Cast, steps: Sequence[WorldStep]) -> HistoryFile | ServedHis
         return ServedHistory(
             history_in(each for each in world.decisions if each.node in cast.clients), cast.service.model
         )
-    if cast.protocol != "multi-paxos":
-        known = "multi-paxos, and of a cast that with_service has made"
+    if not (own := descriptor_of(cast)).history:
+        known = ", ".join(each.name for each in descriptors() if each.history)
+        known += ", and of a cast that with_service has made"
         raise BadInput(f"{cast.protocol} has no calls of clients; histories can be taken from runs of {known}")
-    return HistoryFile(history_of(steps, read_key_value), "kv")
+    return HistoryFile(history_of(steps, own.code(own.history[0])), own.history[1])

@@ -41,11 +41,14 @@ def command(what: tuple[str, ...]) -> None:
 
 def compare(what: tuple[str, ...]) -> None:
     """Print a table for each script. Raises RuleFailed if a rule raises or never ends."""
+    from consensus_lab.scenarios.catalogue import protocols
     from consensus_lab.scenarios.contrast import is_own, load_contrast, own_player, perform, rows, shipped
+    from consensus_lab.scenarios.contrast.players import players
     from consensus_lab.scenarios.contrast.result import HEADINGS, Result
     from consensus_lab.scenarios.script import ScriptError
 
-    own = [own_player(name) for name in what if is_own(name)]
+    own = [each for each in players() if each.name not in (*protocols(), *what)]  # those of installed packages
+    own += [own_player(name) for name in what if is_own(name)]
     scripts = [name for name in what if not is_own(name)]
     wrong: list[Result] = []
     for number, name in enumerate(scripts or shipped()):

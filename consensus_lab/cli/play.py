@@ -20,7 +20,7 @@ from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, is_free
+from consensus_lab.scenarios.free.boards import free_board, free_boards, is_free
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import refuse_unknown
 
@@ -141,7 +141,7 @@ def chosen_board(target: str | None, nodes: int | None, parameters: str, step: i
     """The free board that is asked for, if any. With --step, a user's protocol shows the run that `run` prints."""
     if target is not None and is_free(target) and step is None:
         return free_board(target, nodes, read_parameters(parameters))
-    if target in FREE_BOARDS:
+    if target in free_boards():
         fail("a free board has no steps yet: leave out --step", ExitCode.BAD_INPUT)
     if target is not None:
         refuse_unknown(target)

@@ -15,7 +15,7 @@ from consensus_lab.grading.class_list import Student, read_class_list
 from consensus_lab.grading.workbook import writing
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.problems.catalogue import CHAPTERS, KINDS, Kind, kinds_of, sheet
+from consensus_lab.problems.catalogue import Kind, all_kinds, kinds_by_chapter, kinds_of, name_of, sheet
 from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page
 
 PATH = click.Path(path_type=Path)
@@ -31,13 +31,15 @@ PATH = click.Path(path_type=Path)
 def command(names: tuple[str, ...], seed: str, count: int | None, roll: Path | None, out: Path, lists: bool) -> None:
     """Write a sheet of new problems on these chapters, or of these kinds, and a separate key.
 
+    FILE.py stands for the kinds that a protocol of your own declares.
+
     Both come as Markdown and as a page to print. The key also has a quiz for Moodle, and each problem's run for 'play'.
     """
     kinds, seed = kinds_of(names), seed or secrets.token_hex(6)
     if lists:
-        for name, kind in (each for each in KINDS.items() if each[1] in kinds):
-            chapters = ", ".join(chapter for chapter, served in CHAPTERS.items() if kind in served)
-            click.echo(f"{name:20}{tr(kind.__doc__ or '')}\n{'':20}({chapters})")
+        for kind in (each for each in dict.fromkeys([*all_kinds().values(), *kinds]) if each in kinds):
+            chapters = ", ".join(chapter for chapter, served in kinds_by_chapter().items() if kind in served)
+            click.echo(f"{name_of(kind):20}{tr(kind.__doc__ or '')}\n{'':20}({chapters})")
         return
     students = read_class_list(roll) if roll else [Student("")]
     with writing(out):

@@ -13,6 +13,7 @@ from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import ScenarioName
 from consensus_lab.cli.report import print_later_output, print_result, print_steps
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.rerun import rerun, verdict_on, who_waits
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import Record, read
@@ -20,7 +21,6 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.debugging import debugged
 from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace
-from consensus_lab.scenarios.rerun import rerun, verdict_on, who_waits
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.targets import scenario_of
 

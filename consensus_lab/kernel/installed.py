@@ -3,23 +3,37 @@
 A package offers them in its pyproject.toml::
 
     [project.entry-points."consensus_lab.protocols"]
-    raft = "raft_lab.raft"                               # a module with a function `cast`
+    raft = "raft_lab.raft"        # a module with a function `cast`; see protocols/README.md
 
     [project.entry-points."consensus_lab.lessons"]
-    raft = "raft_lab.lessons"                            # a package whose folders are lessons
+    raft = "raft_lab.lessons"     # a package whose folders are lessons
 """
 
 from __future__ import annotations
 
+import importlib.util
 from collections.abc import Mapping
 from functools import cache
 
 PROTOCOLS, LESSONS = "consensus_lab.protocols", "consensus_lab.lessons"
+IN_BROWSER = "consensus_lab_entry_points"
+"""Nothing is installed in the browser's Python, so the site's build writes the entry points into this module."""
 
 
 @cache
 def offered(group: str) -> Mapping[str, str]:
     """The entry points of a group: where each module is, by the name that its package gives it."""
+    if importlib.util.find_spec(IN_BROWSER):
+        return dict(importlib.import_module(IN_BROWSER).GROUPS.get(group, {}))
     from importlib.metadata import entry_points  # here, because it takes longer to import than most commands to run
 
     return {entry.name: entry.value for entry in sorted(entry_points(group=group))}
+
+
+def file_of(place: str) -> str:
+    """The file of an offered module, which is not imported for that. Empty if it cannot be found."""
+    try:
+        spec = importlib.util.find_spec(place)
+    except Exception:  # the packages above it are imported, and may raise anything
+        return ""
+    return (spec and spec.origin) or ""

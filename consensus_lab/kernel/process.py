@@ -225,3 +225,8 @@ def is_hashed_by_value(value: Any) -> bool:
         _shared.clear()
     _shared[id(value)] = value  # the value itself, so that its id is not given to another
     return True
+
+
+def can_lead(process: Process) -> bool:
+    """Whether `leads` can ever be true: the class defines it, or its state can be called LEADING."""
+    return type(process).leads is not Process.leads or hasattr(type(process.state), "LEADING")

@@ -1,4 +1,5 @@
-"""Finds out which language the user wants, and reads its translations: the files NAME.po in a folder beside this one.
+"""Finds out which language the user wants, and reads its translations: the files AREA.po in a folder beside this one,
+and the file LANGUAGE.po in the folder of each protocol.
 
 The user says it with `--lang`, which sets CONSENSUS_LAB_LANG for the processes that are started, or by the locale.
 """
@@ -7,11 +8,13 @@ from __future__ import annotations
 
 import locale
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 
+from consensus_lab.kernel.installed import PROTOCOLS, file_of, offered
 from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import speak
 
@@ -57,6 +60,16 @@ def speaking(language: str) -> Iterator[None]:
 def translations(language: str, area: str = "*") -> dict[str, str]:
     """Every English sentence that has a translation which is up to date; those of one file, if it is named."""
     files = sorted((FOLDER / language).glob(f"{area}.po"))
+    return (of_protocols(language) if area == "*" else {}) | _read(files)
+
+
+def of_protocols(language: str) -> dict[str, str]:
+    """Those in the folders of protocols. An installed package cannot change a sentence of ours."""
+    installed = (Path(file).with_name(f"{language}.po") for file in map(file_of, offered(PROTOCOLS).values()) if file)
+    return _read([*filter(Path.is_file, installed), *sorted(FOLDER.parent.glob(f"*/*/{language}.po"))])
+
+
+def _read(files: list[Path]) -> dict[str, str]:
     return dict(pair for file in files for pair in _entries(file, file.stat().st_mtime_ns))
 
 
@@ -64,4 +77,8 @@ def translations(language: str, area: str = "*") -> dict[str, str]:
 def _entries(file: Path, _modified: int) -> list[tuple[str, str]]:
     import polib  # imported here: nobody who reads English needs it
 
-    return [(entry.msgid, entry.msgstr) for entry in polib.pofile(str(file)).translated_entries()]
+    try:
+        return [(entry.msgid, entry.msgstr) for entry in polib.pofile(str(file), encoding="utf-8").translated_entries()]
+    except (OSError, ValueError) as error:  # a teacher's file; its sentences stay in English
+        print(f"{file} cannot be read: {error}", file=sys.stderr)
+        return []

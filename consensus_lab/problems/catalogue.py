@@ -6,54 +6,58 @@ from random import Random
 
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.problems import commit, foundations, paxos, zab, zookeeper
-from consensus_lab.problems.problem import Problem
+from consensus_lab.problems import commit, foundations, paxos, zab
+from consensus_lab.problems.problem import UNEVEN, Problem
+from consensus_lab.scenarios.descriptor import Protocol, descriptor_of, descriptors
 from consensus_lab.scenarios.did_you_mean import suggest
+from consensus_lab.scenarios.targets import cast_of
 
 Kind = Callable[[Random], Problem | None]
 """Draws a problem, or None if the run has turned out dull. Its docstring is the title."""
-CHAPTERS: dict[str, tuple[Kind, ...]] = {
-    "distribution": (foundations.three_outcomes,),
-    "time-and-order": (foundations.logical_clock,),
-    "transactions": (foundations.who_waits,),
-    "two-phase-commit": (commit.decide_alone, commit.ask_the_peers),
-    "three-phase-commit": (commit.after_the_timeout,),
-    "paxos": (paxos.may_propose, paxos.is_it_chosen, paxos.broken_rule),
-    "multi-paxos": (paxos.fill_the_slots,),
-    "election": (zab.who_wins,),
-    "zab": (zab.diff_trunc_snap, zab.possible_logs),
+ACROSS: dict[str, tuple[Kind, ...]] = {
     "side-by-side": (paxos.fill_the_slots, zab.possible_logs),
     "consistency": (foundations.is_it_linearizable, foundations.missing_read),
     "finding-a-bug": (paxos.broken_rule,),
-    "what-zookeeper-is-for": (zookeeper.who_is_master,),
-    "tree": (zookeeper.which_succeed, zookeeper.next_number),
-    "sessions": (zookeeper.session_expiry, zookeeper.lost_connection),
-    "watches": (zookeeper.which_fire,),
-    "guarantees": (zab.stale_read,),
-    "services": (zookeeper.next_number, zookeeper.which_fire),
-    "locks": (zookeeper.lock_line, zookeeper.who_is_master),
-    "queues-and-barriers": (zookeeper.take_an_element,),
-    "in-practice": (zookeeper.lost_connection, zookeeper.who_is_master),
-    "testing": (zookeeper.lost_connection,),
-    "inside-the-client": (zookeeper.lost_connection,),
-    "wire": (zookeeper.frame_length,),
-    "zookeeper-inside": (zookeeper.expiry_bucket,),
-    "disk": (zookeeper.power_failure,),
     "contrast": (commit.ask_the_peers, commit.after_the_timeout, zab.possible_logs),
     "linearizability": (foundations.missing_read, foundations.is_it_linearizable),
     "zab-specification": (zab.possible_logs, zab.diff_trunc_snap),
 }
-KINDS = {kind.__name__.replace("_", "-"): kind for kinds in CHAPTERS.values() for kind in kinds}
-UNEVEN = {foundations.who_waits, foundations.three_outcomes, commit.ask_the_peers, *CHAPTERS["consistency"]}
-"""Chance favours one of their answers. So several problems are drawn, and each answer among them is equally likely."""
+"""The chapters that belong to no protocol. Descriptors have the others, and may add to these."""
+ORDER = 115
+"""Their place among the protocols: before ZooKeeper."""
+
+
+def _declared(protocol: Protocol) -> dict[str, tuple[Kind, ...]]:
+    return {chapter: tuple(map(protocol.code, references)) for chapter, references in protocol.problems.items()}
+
+
+def kinds_by_chapter() -> dict[str, tuple[Kind, ...]]:
+    """In the order of the course. Raises BadInput for a reference that is wrong."""
+    tables = [(ORDER, ACROSS), *((each.order, _declared(each)) for each in descriptors())]
+    found: dict[str, tuple[Kind, ...]] = {}
+    for _, table in sorted(tables, key=lambda placed: placed[0]):
+        found |= {chapter: (*found.get(chapter, ()), *kinds) for chapter, kinds in table.items()}
+    return found
+
+
+def name_of(kind: Kind) -> str:
+    return kind.__name__.replace("_", "-")
+
+
+def all_kinds() -> dict[str, Kind]:
+    return {name_of(kind): kind for kinds in kinds_by_chapter().values() for kind in kinds}
 
 
 def kinds_of(names: Sequence[str]) -> list[Kind]:
-    """The kinds of these chapters and these kinds, or else all. Chapters take turns, so a short sheet has each."""
-    known = CHAPTERS | {name: (kind,) for name, kind in KINDS.items()}
+    """The kinds of these chapters, kinds and users' files, or else all. They take turns, so a short sheet has each."""
+    known = kinds_by_chapter() | {name: (kind,) for name, kind in all_kinds().items()}
+    for file in (name for name in names if name.endswith(".py")):
+        known[file] = sum(_declared(descriptor_of(cast_of(file))).values(), ())
+        if not known[file]:
+            raise BadInput(f"{file} has no problems: list them under [problems] in a protocol.toml beside it")
     if wrong := [name for name in names if name not in known]:
         raise BadInput(f"there is no chapter or kind {wrong[0]!r}; {suggest(wrong[0], tuple(known))}")
-    turns = zip_longest(*(known[name] for name in names or KINDS))
+    turns = zip_longest(*(known[name] for name in names or all_kinds()))
     return list({kind: None for turn in turns for kind in turn if kind})
 
 

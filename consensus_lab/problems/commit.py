@@ -3,7 +3,7 @@
 from random import Random
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.problems.problem import Problem, Run, Table, listed, ticked
+from consensus_lab.problems.problem import Problem, Run, Table, listed, ticked, uneven
 
 PARTICIPANTS = ("p1", "p2", "p3", "p4")
 
@@ -43,6 +43,7 @@ def decide_alone(dice: Random) -> Problem:
     return Problem(run, given, table, question, reason, *ticked({p: p in decided for p in PARTICIPANTS}))
 
 
+@uneven
 def ask_the_peers(dice: Random) -> Problem | None:
     """Can the other participants help?"""
     run, table = _interrupted(dice, "two-phase-commit", "cooperative")

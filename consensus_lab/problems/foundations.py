@@ -5,11 +5,12 @@ from random import Random
 
 from consensus_lab.check.linearizability import MODELS, Operation, judge, weaker
 from consensus_lab.language.sentences import tr
-from consensus_lab.problems.problem import Problem, Run, Table, listed, step_name, ticked
+from consensus_lab.problems.problem import Problem, Run, Table, listed, step_name, ticked, uneven
 from consensus_lab.protocols.ping.messages import Unknown
 from consensus_lab.protocols.transactions.programs import PROGRAMS
 
 
+@uneven
 def three_outcomes(dice: Random) -> Problem:
     """What does a timeout hide?"""
     there, back = "deliver caller -> server Request", "deliver server -> caller {}"
@@ -53,6 +54,7 @@ def logical_clock(dice: Random) -> Problem | None:
     return Problem(run, given, run.table, question, reason, [str(run[node].clock)])
 
 
+@uneven
 def who_waits(dice: Random) -> Problem:
     """Which statements wait for a lock?"""
     level = dice.choice(("read-uncommitted", "read-committed", "repeatable-read", "serializable"))
@@ -105,6 +107,7 @@ def _order(calls: list[Operation]) -> list[int]:
     return [calls.index(call) + 1 for call in judge(calls, MODELS["kv"](0)).parts[0].order]
 
 
+@uneven
 def is_it_linearizable(dice: Random) -> Problem:
     """Is this history linearizable?"""
     run, calls = _history(dice)
@@ -122,6 +125,7 @@ def is_it_linearizable(dice: Random) -> Problem:
     return Problem(run, *_calls(calls), tr("What is this history?"), reason, [options[right]], options)
 
 
+@uneven
 def missing_read(dice: Random) -> Problem | None:
     """What may this read return?"""
     run, calls = _history(dice)

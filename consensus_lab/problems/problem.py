@@ -1,7 +1,7 @@
 """A problem, and the run from which its key is read."""
 
-from collections.abc import Iterable, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, NamedTuple, TypeVar
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
@@ -12,6 +12,8 @@ from consensus_lab.sim.pickers import Seeded
 
 Table = Sequence[Sequence[object]]
 """Rows of cells. The first row has the headings."""
+Draw = TypeVar("Draw", bound=Callable[..., object])
+UNEVEN: set[object] = set()
 
 
 class Run(Stage):
@@ -90,6 +92,12 @@ class Problem(NamedTuple):
     def script(self) -> str:
         """The scenario file of its run."""
         return "\n".join([f"title: {self.title}", *self.run.head, "", *self.run.lines, ""])
+
+
+def uneven(kind: Draw) -> Draw:
+    """Mark a kind where chance favours one answer. Several problems are drawn, and each answer is equally likely."""
+    UNEVEN.add(kind)
+    return kind
 
 
 def ticked(verdicts: dict[str, bool]) -> tuple[list[str], list[str], bool]:

@@ -2,7 +2,7 @@
 
 A protocol is a package with `messages`, `cast(**parameters)` and `INVARIANTS`. It is found by its name if it belongs
 to this package or to another installed one, or as a file of the user's with a function `cast`. A scenario is a file in
-`stories/`.
+`stories/` beside the protocol's `descriptor`.
 """
 
 from __future__ import annotations
@@ -25,35 +25,31 @@ from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.installed import PROTOCOLS, offered
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import Vocabulary, vocabulary
+from consensus_lab.scenarios.descriptor import built_in, descriptor, descriptors
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, read_given, with_stand_ins
 from consensus_lab.scenarios.user_files import BadCast, BadInput, whole_number
 from consensus_lab.scenarios.user_modules import load_class, load_module, load_recipe
 
-LADDER = (
-    *("ping", "copies", "clocks", "transactions"),  # chapter 0: what makes distribution hard
-    *("two-phase-commit", "three-phase-commit", "voting", "paxos", "multi-paxos", "election", "zab", "zookeeper"),
-)
-INTERFACES = ("replicated-log", "atomic-commit", "key-value-store")
+INTERFACES = {
+    "replicated-log": "consensus_lab.protocols.replicated_log",
+    "atomic-commit": "consensus_lab.protocols.atomic_commit",
+    "key-value-store": "consensus_lab.analysis.store_cast",
+}
 """Casts for a whole protocol of a user's. Each has a function `plays(kind)`, and takes the class as its `server`."""
-ELSEWHERE = {"zookeeper": "consensus_lab.zookeeper.simulation", "key-value-store": "consensus_lab.scenarios.store_cast"}
-"""The packages that are not among the protocols."""
-SCENARIOS = Path(__file__).parent / "stories"
 
 
-@cache
 def protocols() -> tuple[str, ...]:
     """The names of this package's protocols, in the order of the course."""
-    return tuple(name for name in LADDER if importlib.util.find_spec(_package(name)))
+    return tuple(built_in())
+
+
+LADDER = protocols()
 
 
 def all_protocols() -> tuple[str, ...]:
     """The protocols of the course, and those of other installed packages."""
     return (*protocols(), *offered(PROTOCOLS))
-
-
-def _package(protocol: str) -> str:
-    return ELSEWHERE.get(protocol) or f"consensus_lab.protocols.{protocol.replace('-', '_')}"
 
 
 def protocol(name: str) -> Any:
@@ -62,7 +58,7 @@ def protocol(name: str) -> Any:
     `FILE.py:NAME` is an object in a file that has a method `cast`, as a module has a function.
     """
     if name in protocols() or name in INTERFACES:
-        return importlib.import_module(_package(name))
+        return importlib.import_module(INTERFACES.get(name) or descriptor(name).package)
     if ".py" in name:
         return _protocol_in_file(unquoted(name))
     if name in offered(PROTOCOLS):
@@ -81,6 +77,7 @@ def _protocol_in_file(reference: str) -> Any:
 
 
 def _protocol_of_package(name: str, place: str) -> Any:
+    descriptor(name)  # refuses one that is wrong
     try:
         return importlib.import_module(place)
     except ImportError as error:
@@ -268,16 +265,15 @@ class NoScenario(BadInput):
     """There is no scenario and no file of this name."""
 
 
-@cache
 def scenario_files() -> Mapping[str, Path]:
-    """The scenarios of this package by name, in the order of the course."""
-    files = {}
-    for name in protocols():
-        folder = SCENARIOS / name.replace("-", "_")
-        for path in sorted(folder.glob("[0-9]*.*")):
-            if path.suffix in (".txt", ".py"):
-                files[f"{name}/{scenario_name(path)}"] = path
-    return files
+    """The stories of all protocols by name, in the order of the course."""
+    return {name: path for each in descriptors() for name, path in _stories(each.name, each.folder).items()}
+
+
+@cache
+def _stories(name: str, folder: Path | None) -> Mapping[str, Path]:
+    paths = sorted(folder.glob("stories/[0-9]*.*")) if folder else []
+    return {f"{name}/{scenario_name(path)}": path for path in paths if path.suffix in (".txt", ".py")}
 
 
 def scenario_name(path: Path) -> str:
@@ -291,8 +287,9 @@ def scenario_path(name: str) -> Path:
     is_script = path.suffix.lower() in (".txt", ".py", ".trace")
     if is_script and os.path.isfile(path):  # Path.is_file raises for a name that is too long
         return path
-    if name in scenario_files():
-        return scenario_files()[name]
+    home = descriptor(name.partition("/")[0])
+    if found := _stories(home.name, home.folder).get(name):
+        return found
     if name and os.path.isdir(path):
         raise BadInput(f"{name} is a folder: {_one_of(path)}")
     if name and os.path.exists(path):
@@ -313,8 +310,7 @@ def _one_of(folder: Path) -> str:
 def _instead_of(name: str) -> str:
     """A suggestion: a story of the protocol that was named, or similar names."""
     folder = name.partition("/")[0]
-    listing = f"'consensus-lab scenarios{f' {folder}' if folder in protocols() else ''}' lists them"
-    if name in protocols():
-        first = next(story for story in scenario_files() if story.startswith(f"{name}/"))
+    listing = f"'consensus-lab scenarios{f' {folder}' if folder in all_protocols() else ''}' lists them"
+    if first := next((story for story in scenario_files() if story.startswith(f"{name}/")), None):
         return f"{name} is a protocol with many scenarios, such as {first}: {listing}"
     return suggest(name, (*all_protocols(), *scenario_files()), listing)

@@ -11,7 +11,8 @@ from consensus_lab.kernel import Address
 from consensus_lab.kernel.short_forms import means
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import NO_REQUESTS, SCENARIOS, settings_of
+from consensus_lab.scenarios.catalogue import NO_REQUESTS, scenario_files, settings_of
+from consensus_lab.scenarios.descriptor import descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
 from consensus_lab.sim import Impossible, Submit, World, WorldStep
@@ -19,26 +20,6 @@ from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.trace_files import portable
 
-ALWAYS = {
-    ("ping", "caller"): ("Book(A1)", "Book(A2)"),
-    ("copies", ""): ("Write(green)", "Read()"),
-    ("clocks", ""): ("Deposit(10)", "Double()"),
-    ("paxos", "proposer"): ("Propose(green)",),
-    ("multi-paxos", "client"): ("Call(Add(key=x, amount=1))", "Call(Get(key=x))"),
-    ("zab", ""): ("WriteRequest(session=1, cxid={number}, operation=Increment(1))",),
-    ("zookeeper", "client"): (
-        "Create('/new')",
-        "Create('/mine', mode=CreateMode.EPHEMERAL)",
-        "GetChildren('/', watch=True)",
-        "SetData('/new', b'red')",
-        "Delete('/new')",
-        "CloseSession()",
-    ),
-}
-"""What can always be asked, by protocol and by role or name (empty: any node). `number` counts the run's requests.
-
-A run of a commit protocol decides one transaction, and an election has no clients. So they have no entry.
-"""
 MOST_REQUESTS = 4
 """Of the story's own requests, for each node."""
 
@@ -64,12 +45,14 @@ def requests_for(world: World, story: Sequence[WorldStep], taken: Sequence[World
 
 
 def _fresh(world: World, address: Address, number: int, words: Any) -> Iterator[Submit]:
-    protocol, process = world.cast.protocol, world.processes[address]
+    """Those that the descriptor always offers. `number` counts the run's requests."""
+    process = world.processes[address]
+    always = descriptor_of(world.cast).requests or descriptor(world.cast.protocol).requests
     if getattr(process, "recipe", None) is not None:
         return  # its recipe makes its calls
-    for text in ALWAYS.get((protocol, process.role or address)) or ALWAYS.get((protocol, ""), ()):
+    for text in always.get(process.role or address) or always.get("any", ()):
         with suppress(BadChoice, Impossible):  # the node is paused, or a user's cast has other messages
-            choice = read_choice(f"submit {address} {text.format(number=number)}", world, words)
+            choice = read_choice(f"submit {address} {text.replace('{number}', str(number))}", world, words)
             if isinstance(choice, Submit):
                 yield choice
 
@@ -97,7 +80,7 @@ def note_on_defaults(performance: Performance) -> str:
     """For a user's text scenario whose `run` has submitted requests that no line of it names. Else empty."""
     scenario = performance.scenario
     script, cast = getattr(scenario.script, "__self__", None), scenario.cast
-    if not isinstance(script, TextScript) or scenario.path is None or scenario.path.is_relative_to(SCENARIOS):
+    if not isinstance(script, TextScript) or scenario.path is None or scenario.path in scenario_files().values():
         return ""
     made = [step.choice for step in performance.trace if isinstance(step.choice, Submit)]
     unasked = [each for each in made if (each.to, each.request) in cast.requests]

@@ -10,6 +10,7 @@ from pathlib import Path
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.cast import quoted, unquoted
 from consensus_lab.scenarios.catalogue import INTERFACES, protocol, protocols
+from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 
@@ -32,10 +33,13 @@ def part_of(kind: type) -> tuple[str, str]:
     homes = dict.fromkeys(base.__module__ for base in kind.__mro__ if issubclass(base, Process) and base is not Process)
     files = [str(getattr(sys.modules.get(home), "__file__", None) or "") for home in homes]
     own = [quoted(file) for home, file in zip(homes, files, strict=True) if has_cast(home)]
+    near = [each.name for each in descriptors() if each.folder and any(each.folder in Path(it).parents for it in files)]
     for name in INTERFACES:
-        if not own and issubclass(kind, Process) and protocol(name).plays(kind):
-            return name, "server"
-    for name in (*protocols(), *own):
+        if not own and issubclass(kind, Process) and (plays := protocol(name).plays)(kind):
+            bases = ((each, role, base) for each in near for role, base in roles(each) if issubclass(kind, base))
+            taken = ((each, role) for each, role, base in bases if plays(base))
+            return next(taken, (name, "server"))  # a protocol that is such a server itself has more invariants
+    for name in (*protocols(), *near, *own):
         for role, reference in roles(name):
             if issubclass(kind, reference):
                 return name, role

@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import StepLine
-from consensus_lab.sim.choice import Choice, Impossible
+from consensus_lab.sim.choice import Choice, Impossible, RuleFailed
 from consensus_lab.sim.moves import Deliver, Fire, Sync, delivery, every_move, firing, syncing
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.seeded import Seeded
@@ -160,3 +161,13 @@ class Replay:
 
     def __str__(self) -> str:
         return "replay"
+
+
+def deciders(cast: Cast) -> frozenset[Address]:
+    """The nodes that decide in runs without faults; all nodes if a rule raises in one."""
+    try:
+        start = World.of(cast)
+        ends = [step.world for seed in (1, 2, 3) for step in play(start, Seeded(seed), steps=1_000)[-1:]]
+    except RuleFailed:
+        return frozenset(cast.addresses)
+    return frozenset(decision.node for world in (start, *ends) for decision in world.decisions)

@@ -18,7 +18,7 @@ from consensus_lab.board.svg.style import rules, variables
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.export import export
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
+from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.site.errors import BuildFailed
 
@@ -33,7 +33,7 @@ EMPTY_MAPPING = "dict()"
 @cache
 def performed(name: str) -> Performance:
     """The scenario as it plays today. Raises BuildFailed when it does not do what it says."""
-    performance = (free_board(name) if name in FREE_BOARDS else load_scenario(name)).perform()
+    performance = (free_board(name) if name in free_boards() else load_scenario(name)).perform()
     if not performance.succeeded:
         refuted = "; ".join(str(violation) for _, violation in performance.unexpected)
         raise BuildFailed(f"the scenario {name} does not do what it says: {performance.failure or refuted}")
@@ -117,9 +117,9 @@ def figure(name: str, held: str = "") -> str:
 def playground(name: str) -> str:
     """The free boards, with this one in sight. `player/playground.js` starts it."""
     groups = {tr("Protocols"): "", tr("ZooKeeper and its recipes"): ""}
-    for each, board in FREE_BOARDS.items():
+    for each, board in free_boards().items():
         option = f'<option value="{each}"{" selected" * (each == name)}>{escape(translated(board.title))}</option>'
-        groups[list(groups)[board.protocol == "zookeeper"]] += option
+        groups[list(groups)[each.partition(":")[0] == "zookeeper"]] += option
     options = "".join(f'<optgroup label="{label}">{inside}</optgroup>' for label, inside in groups.items())
     own = f"{FOLDER}/{file_stem(name)}"
     return f"""<figure class="story playground" id="board" data-search-exclude>

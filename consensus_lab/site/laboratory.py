@@ -26,8 +26,9 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import PACKAGE, Lesson, course
 from consensus_lab.grading.promises import HYPOTHESIS
-from consensus_lab.language.catalogue import ENGLISH, languages, translations
-from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.kernel.installed import IN_BROWSER, PROTOCOLS, file_of, offered
+from consensus_lab.language.catalogue import ENGLISH, languages, of_protocols, translations
+from consensus_lab.scenarios.descriptor import FILE, descriptor
 from consensus_lab.site.browser.worker import SENTENCES
 from consensus_lab.site.package_cache import cached
 
@@ -45,15 +46,16 @@ FOLDER = "laboratory"
 NEEDED = (
     *("__init__.py", "old_versions", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
     *("zookeeper", "board", "problems", "site/__init__.py", "site/browser"),
+    *("analysis/__init__.py", "analysis/store_cast.py"),
 )
 """What runs in the reader's browser."""
 FOR_LESSONS = (
     *("grading", "net", "exit_codes.py", "site/browser/grading"),
-    *("scenarios/on_tcp", "scenarios/contrast", "zookeeper/serve", "zookeeper/connect"),
+    *("scenarios/on_tcp", "zookeeper/serve", "zookeeper/connect"),
 )
 """What only lessons load. Their tests import the real servers, even where those cannot run."""
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "recipes", "rules", "runs", "site")
-"""The catalogues with what figures say, besides the narration of the stories."""
+"""The catalogues with what figures say, besides those of the protocols."""
 
 
 def add_laboratory(site: Path, lessons: Iterable[Lesson] | None = None) -> str | None:
@@ -81,7 +83,7 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, dict[str, bytes
     """The names of the archives, each with its files. A lesson has those that a student gets, so no solution."""
     grader = _sources(FOR_LESSONS)
     yield "grader", grader
-    yield "simulator", {name: data for name, data in _sources(NEEDED).items() if name not in grader}
+    yield "simulator", {name: data for name, data in _sources(NEEDED).items() if name not in grader} | _installed()
     for lesson in lessons:
         home = f"consensus_lab/_lessons/{lesson.name}"
         files = filter(Path.is_file, (lesson.folder / name for name in lesson.files))
@@ -92,10 +94,23 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, dict[str, bytes
             yield f"{part}-{code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
 
 
-def _sources(parts: Iterable[str]) -> dict[str, bytes]:
-    paths = (path for part in parts for path in (PACKAGE / part, *(PACKAGE / part).rglob("*")))
-    files = (path for path in paths if path.suffix in (".py", ".txt"))
-    return {file.relative_to(PACKAGE.parent).as_posix(): file.read_bytes() for file in files}
+def _sources(parts: Iterable[str], root: Path = PACKAGE, top: Path = PACKAGE.parent) -> dict[str, bytes]:
+    paths = (path for part in parts for path in (root / part, *(root / part).rglob("*")))
+    files = (path for path in paths if path.suffix in (".py", ".txt") or path.name == FILE)
+    return {file.relative_to(top).as_posix(): file.read_bytes() for file in files}
+
+
+def _installed() -> dict[str, bytes]:
+    """The folders of installed protocols, and their entry points. The rest of their packages may hold solutions."""
+    places = {name: place for name, place in offered(PROTOCOLS).items() if file_of(place)}
+    files = {f"{IN_BROWSER}.py": f"GROUPS = { ({PROTOCOLS: places})!r}".encode()}
+    for name, place in places.items():
+        file, steps = Path(file_of(place)), place.split(".")
+        top = file.parents[len(steps) - (file.stem != "__init__")]
+        above = ["/".join([*steps[:depth], "__init__.py"]) for depth in range(1, len(steps))]
+        own = file.parent if file.stem == "__init__" or (descriptor(name).folder and len(steps) > 1) else file
+        files |= _sources([*(each for each in above if (top / each).is_file()), str(own)], top, top)
+    return files
 
 
 def archive(files: Mapping[str, bytes]) -> bytes:
@@ -167,8 +182,7 @@ def _pip() -> list[str]:
 
 def sentences_in(code: str) -> dict[str, str]:
     """All that the simulator says in the browser, in this language."""
-    areas = (*CATALOGUES, *(name.replace("-", "_") for name in protocols()))
-    return {english: translation for area in areas for english, translation in translations(code, area).items()}
+    return of_protocols(code) | dict(pair for area in CATALOGUES for pair in translations(code, area).items())
 
 
 def npm_package(name: str, version: str) -> Path | str:

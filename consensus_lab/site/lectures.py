@@ -15,8 +15,9 @@ from consensus_lab.board.lectures.runs import Run, runs_of
 from consensus_lab.board.svg.export import export_deck
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.scenarios.export import export
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, size_of
+from consensus_lab.scenarios.free.boards import free_boards, size_of
 from consensus_lab.site.descriptions import described
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, performed, playground
@@ -59,8 +60,9 @@ def add_lectures(folder: Path, only: Collection[str], own: Iterable[str]) -> Non
             command = f"consensus-lab play {name if name in lecture_files() else quoted(lecture.path.name)}"
             start = f'<p class="lecture" id="slide-1" data-file="{file}"><code>{command}</code></p>'
             text = "\n\n".join([title, point, start, *rest])
-        source = f"consensus_lab/board/lectures/{lecture.path.parent.name}/{lecture.path.name}"
-        text = with_entry(described(text), "source", source if name in lecture_files() else "")
+        is_ours = name in lecture_files() and lecture.path.is_relative_to(PACKAGE)
+        source = lecture.path.relative_to(PACKAGE.parent).as_posix() if is_ours else ""
+        text = with_entry(described(text), "source", source)
         page.write_text(with_entry(text, "search", {"exclude": True}), encoding="utf-8")
 
 
@@ -76,7 +78,7 @@ def _pictures(folder: Path, part: Segment, run: Run) -> dict[str, Any]:
         for path, text in () if (folder / file).exists() else figure_files(name).items():
             (folder / path).write_text(text, encoding="utf-8")
         return {"story": name, "file": file, "figure": figure(name)}
-    if name not in FREE_BOARDS:
+    if name not in free_boards():
         return {"deck": export_deck(run.deck)}
     word, nodes, *_ = size_of(run.deck.start.cast) or ("", None)
     variants = ["=".join(pair) for pair in part.stretches[0].parameters if pair[0] != word]

@@ -20,7 +20,7 @@ from typing import Any
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
-from consensus_lab.problems.catalogue import CHAPTERS
+from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.site.chapters import above_title
 from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.front_matter import FRONT, body_of, metadata_of
@@ -77,7 +77,7 @@ def closing(metadata: Mapping[str, Any], name: str) -> str:
     """Below the text: the summary, the exercises of a lesson, and a box to tick."""
     points = "".join(f"- {point}\n" for point in metadata["summary"])
     short = f"## {tr('In short')} {{#in-short}}\n\n{points}\n" if points else ""
-    if name in CHAPTERS:
+    if name in kinds_by_chapter():
         short += f"## {tr('Practise')} {{#practise}}\n\n{tr('Each problem is made for you from a new run.')}\n\n"
         short += f'<div class="practise" data-chapter="{name}"></div>\n\n'
     box = f'<input type="checkbox" data-page="{escape(name)}">'

@@ -17,7 +17,7 @@ from consensus_lab import kernel
 from consensus_lab.kernel import client
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.scenarios.catalogue import protocol, protocols
-from consensus_lab.scenarios.free.boards import VARIANTS
+from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.site.errors import BuildFailed
 
 PRINT_HELPS = """import sys; from consensus_lab.cli import main
@@ -33,9 +33,9 @@ def cast_list() -> str:
     """The parameters of each protocol's cast, with their defaults and its docstring."""
     entries = []
     for name in protocols():
-        make, offered = protocol(name).cast, VARIANTS.get(name, {})
+        make, offered = protocol(name).cast, descriptor(name).settings
         defaults = cast_words({word: each.default for word, each in inspect.signature(make).parameters.items()})
-        choices = {word: f" ({texts.replace(' ', ', ')})" for word, texts in offered.items()}
+        choices = {word: f" ({', '.join(texts)})" for word, texts in offered.items()}
         words = (f"`{word}={text}`".replace("=None", "") + choices.get(word, "") for word, text in defaults)
         told = " ".join(make.__doc__.split()).partition(" Raises ")[0]
         entries.append(f"**{name}**\n:   {', '.join(words)}\n:   {told}\n")

@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from consensus_lab.grading.difference_from_library import with_library_classes
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.chapters import PAIRS
-from consensus_lab.scenarios.contrast import PLAYERS, Player, load_contrast, shipped
+from consensus_lab.scenarios.chapters import are_a_pair
+from consensus_lab.scenarios.contrast import Player, load_contrast, shipped
+from consensus_lab.scenarios.contrast.players import players
 from consensus_lab.scenarios.contrast.script import Performance
-from consensus_lab.scenarios.script_runner import switched_on
+from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.script_runner import Unmet, switched_on
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.catalogue import title_of
 from consensus_lab.tui.session import Session
-
-PAIRED = ({"two-phase-commit", "three-phase-commit"}, {"multi-paxos", "zab"})
-"""Protocols that solve the same problem."""
 
 
 @dataclass(frozen=True)
@@ -64,26 +64,31 @@ def partners(session: Session) -> Iterator[tuple[str, object]]:
         yield tr("the library's classes in place of your own"), "library"
     twins, siblings = _stories_like(session)
     yield from twins
-    if any(player.name == session.start.cast.protocol for player in PLAYERS):
+    if any(player.name == session.start.cast.protocol for player in players()):
         mine, titles = session.start.cast.protocol, {name: load_contrast(name).title for name in shipped()}
-        for player in sorted(PLAYERS, key=lambda player: {player.name, mine} not in PAIRED):
+        for player in sorted(players(), key=lambda player: not _are_rivals(player.name, mine)):
             if player.name != mine:
                 yield from ((f"{player.name}: {translated(title)}", (player, name)) for name, title in titles.items())
     yield from siblings
+
+
+def _are_rivals(one: str, other: str) -> bool:
+    """Whether two protocols solve the same problem."""
+    return other in descriptor(one).rivals or one in descriptor(other).rivals
 
 
 def _stories_like(session: Session) -> tuple[list[tuple[str, object]], list[tuple[str, object]]]:
     """The stories with the same fault as this one, and the other stories of its protocol."""
     protocol, _, story = session.name.partition("/")
     others = [name for name in scenario_files() if name != session.name]
-    twins = [name for name in others if name.endswith(f"/{story}") and {protocol, name.partition("/")[0]} in PAIRED]
+    twins = [name for name in others if name.endswith(f"/{story}") and _are_rivals(protocol, name.partition("/")[0])]
     first: list[tuple[str, object]] = [
         (tr("the same story in {protocol}", protocol=name.partition("/")[0]), name) for name in twins
     ]
     rest: list[tuple[str, object]] = []
     for name in others:
         if name.startswith(f"{protocol}/"):
-            (first if {name, session.name} in PAIRS else rest).append(
+            (first if are_a_pair(name, session.name) else rest).append(
                 (tr("the story “{title}”", title=title_of(name)), name)
             )
     return first, rest
@@ -95,7 +100,7 @@ def beside(session: Session, partner: object) -> Comparison:
         return compare(_main(session), with_library(session))
     if isinstance(partner, tuple):
         player, name = partner
-        mine = next(player for player in PLAYERS if player.name == session.start.cast.protocol)
+        mine = next(player for player in players() if player.name == session.start.cast.protocol)
         fault = translated(load_contrast(name).title)
         return Comparison(under_faults(mine, name, session), under_faults(player, name, session), fault=fault)
     if isinstance(partner, str):
@@ -130,9 +135,10 @@ def with_library(session: Session) -> Session:
 def under_faults(player: Player, name: str, like: Session) -> Session:
     """A protocol under a fault script of `contrast`."""
     performance = Performance(player)
-    for _, beat in load_contrast(name).beats:
-        performance.play(beat)
-    start, first = performance.start, performance.steps[0].choice
+    with suppress(Unmet):  # in a teacher's protocol, what the script waits for may never happen: the run ends there
+        for _, beat in load_contrast(name).beats:
+            performance.play(beat)
+    start, first = performance.start, next((step.choice for step in performance.steps), None)
     if isinstance(first, Submit):  # it is open until then: without it, a commit protocol would seem to have failed
         start = replace(start, requests=((first.to, first.request),))
     return recorded(player.name, start, performance.steps, like)

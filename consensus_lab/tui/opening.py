@@ -14,7 +14,7 @@ from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Record
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import make_cast, scenario_files, words_of
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, without_script
+from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
 from consensus_lab.scenarios.further_requests import note_on_defaults, picker_after
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
@@ -105,7 +105,7 @@ def _first_difference(old: Session, new: Session) -> str | None:
 def _open(path: Path, name: str) -> Session:
     if path.suffix == ".trace" and path.is_file():
         return of_record(*load_trace(path), name=path.name)
-    if name in FREE_BOARDS:
+    if name in free_boards():
         return free_session(free_board(name))
     return of_performance(scenario_of(name).perform())
 

@@ -10,6 +10,7 @@ from functools import partial
 import pytest
 import store_plots as plots
 
+from consensus_lab.analysis.store_cast import cast
 from consensus_lab.check.fuzz.directed import Directed
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.findings import Refuted
@@ -17,7 +18,6 @@ from consensus_lab.grading.projects import stage
 from consensus_lab.grading.projects.runs import costs_of, survives
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log.store import Get, Put
-from consensus_lab.scenarios.store_cast import cast
 
 points = pytest.mark.points
 

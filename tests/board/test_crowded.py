@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, telling_of
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board, size_of
+from consensus_lab.scenarios.free.boards import free_board, free_boards, size_of
 from consensus_lab.scenarios.free.typed import LONGEST_VALUE, receivers, request_of
 from consensus_lab.sim.faults import Crash, HealAll, Partition, Pause, Recover, Resume
 from tests.board.whole_picture import flaws
@@ -42,7 +42,7 @@ def crowded(name, nodes, seed, rounds):
 @pytest.mark.long
 @pytest.mark.sample(every=5)
 @pytest.mark.parametrize("nodes", [5, 7, 9])
-@pytest.mark.parametrize("name", FREE_BOARDS)
+@pytest.mark.parametrize("name", free_boards())
 def test_every_round_is_whole_on_every_board(name, nodes, first_seed, amount):
     for deck in crowded(name, nodes, first_seed, amount(12, soak=40)):
         assert not flaws(deck.slide(deck.last)), deck.last

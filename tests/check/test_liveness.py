@@ -16,10 +16,11 @@ from consensus_lab.check.liveness.components import tarjan
 from consensus_lab.check.liveness.eventually import Eventually
 from consensus_lab.check.liveness.fair_cycles import LoopStory
 from consensus_lab.check.liveness.fairness import Fairness
-from consensus_lab.check.liveness.goals import deciders, everyone_decides
+from consensus_lab.check.liveness.goals import everyone_decides
 from consensus_lab.kernel import Cast, Context, Process, Start, message, upon
 from consensus_lab.protocols import paxos, three_phase_commit, two_phase_commit
 from consensus_lab.scenarios.replay import load_trace, replay
+from consensus_lab.sim.pickers import deciders
 from tests.check.toys import Go, News, counters
 
 

@@ -9,11 +9,13 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.problems.catalogue import CHAPTERS, KINDS, problems_of
+from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, problems_of
+from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import SOURCES
 
+CHAPTERS, KINDS = kinds_by_chapter(), all_kinds()
 every_kind = pytest.mark.parametrize("name", KINDS)
 
 
@@ -28,11 +30,14 @@ def problems(name, first_seed, amount):
 
 
 def test_each_chapter_has_problems_and_the_manual_names_each_kind():
-    assert {each.page for each in chapters()} <= {*CHAPTERS} <= {page.stem for page in SOURCES.glob("pages/*.md")}
+    assert {each.page for each in chapters()} <= {*CHAPTERS}, "list kinds for it under [problems] in a protocol.toml"
+    assert {*CHAPTERS} <= {*protocols(), *(page.stem for page in SOURCES.glob("pages/*.md"))}
+    ours = [name for name, kind in KINDS.items() if kind.__module__.startswith("consensus_lab.problems.")]
+    assert len(ours) >= 20  # the manual leaves those in a protocol's folder to `problems --list`
     assert not CHAPTERS.keys() & KINDS.keys()
     for folder in ("pages", "zh"):
         manual = (SOURCES / folder / "problems.md").read_text(encoding="utf-8")
-        assert [name for name in KINDS if f"`{name}`" not in manual] == []
+        assert [name for name in ours if f"`{name}`" not in manual] == []
 
 
 @pytest.mark.long

@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.kernel.notation import render
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, anew, free_board, size_of, variants
+from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, size_of, variants
 from consensus_lab.scenarios.free.experiments import carry_out, experiments, typed
 from consensus_lab.scenarios.free.typed import examples, receivers
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
@@ -59,11 +59,11 @@ def test_a_typed_value_stays_valid_when_its_proposer_has_forgotten_it():
 
 
 def test_every_protocol_has_a_free_board():
-    assert set(protocols()) <= set(FREE_BOARDS)
+    assert set(protocols()) <= set(free_boards())
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", FREE_BOARDS)
+@pytest.mark.parametrize("name", free_boards())
 @pytest.mark.sample(every=2)
 def test_a_board_takes_all_that_it_offers_and_is_saved(name):
     run = Run(name).on()

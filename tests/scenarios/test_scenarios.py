@@ -67,12 +67,12 @@ def test_a_performance_is_the_same_each_time(performance: Performance):
 
 
 def test_every_protocol_of_the_course_that_is_here_has_scenarios():
-    assert {name.partition("/")[0] for name in NAMES} == set(protocols())
+    assert {name.partition("/")[0] for name in NAMES} == set(protocols()), "write stories/01_NAME.txt in its folder"
 
 
 @pytest.mark.parametrize("name", protocols())
 def test_every_cast_states_what_should_come_to_pass(name: str) -> None:
-    assert make_cast(name, ()).eventually
+    assert make_cast(name, ()).eventually, f"give the Cast of {name} its goals, as eventually=(...)"
 
 
 # -- two forms, one meaning -------------------------------------------------------------------------------------------

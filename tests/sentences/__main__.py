@@ -5,7 +5,8 @@
 
 import sys
 
-from tests.sentences.catalogues import AREAS, FOLDER, gaps, update
+from consensus_lab.language.catalogue import translations
+from tests.sentences.catalogues import AREAS, FOLDER, files, gaps, update
 
 
 def main() -> int:
@@ -14,11 +15,10 @@ def main() -> int:
     unknown = [area for area in wanted if area not in AREAS]
     if unknown:
         sys.exit(f"there is no file {', '.join(unknown)}; there are {', '.join(AREAS)}")
-    missing = 0
-    for folder in sorted(path for path in FOLDER.iterdir() if path.is_dir() and path.name != "__pycache__"):
-        for area in wanted or AREAS:
-            file = folder / f"{area}.po"
-            catalogue = update(file, AREAS[area]())
+    missing, known = 0, {code: translations(code) for code in {code for code, _ in files()}}
+    for (code, area), file in files().items():
+        if area in wanted or not wanted:
+            catalogue = update(file, AREAS[area](), known[code])
             found = gaps(catalogue)
             missing += len(found)
             print(f"{file.relative_to(FOLDER.parent.parent)}: {len(found)} of {len(catalogue)} sentences are missing")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from difflib import get_close_matches
 from functools import partial
 from pathlib import Path
@@ -10,7 +10,9 @@ from pathlib import Path
 import polib
 
 import consensus_lab
+from consensus_lab.language.catalogue import ENGLISH, languages
 from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.site.client_api import summaries
 from tests.sentences.english import (
     Sentence,
@@ -20,13 +22,13 @@ from tests.sentences.english import (
     of_lessons,
     of_lint,
     of_player,
+    of_protocol,
     of_reasons,
     of_recipes,
     of_rules,
     of_runs,
     of_screen,
     of_solutions,
-    of_stories,
 )
 from tests.sentences.english_of_excerpts import of_excerpts
 from tests.sentences.english_of_site import of_site
@@ -34,7 +36,7 @@ from tests.sentences.english_of_site import of_site
 FOLDER = Path(consensus_lab.__file__).parent / "language"
 
 AREAS: dict[str, Callable[[], Iterable[Sentence]]] = {
-    **{name.replace("-", "_"): partial(of_stories, name) for name in protocols()},
+    **{name: partial(of_protocol, name) for name in protocols()},
     "rules": of_rules,
     "board": of_boards,
     "lessons": of_lessons,
@@ -59,9 +61,25 @@ ALIKE = 0.6
 """How much of an old sentence must be in a new one (`difflib`) for its translation to be kept as a proposal."""
 
 
-def update(file: Path, english: Iterable[Sentence]) -> polib.POFile:
-    """Write the catalogue again with these sentences, in their order, and return it."""
+def files() -> dict[tuple[str, str], Path]:
+    """Each catalogue by its language and its area. That of a protocol is in the protocol's folder."""
+    return {
+        (code, area): built_in()[area].folder / f"{code}.po" if area in built_in() else FOLDER / code / f"{area}.po"
+        for code in languages()
+        if code != ENGLISH
+        for area in AREAS
+    }
+
+
+def update(file: Path, english: Iterable[Sentence], elsewhere: Mapping[str, str]) -> polib.POFile:
+    """Write the catalogue again with these sentences, in their order, and return it.
+
+    A sentence that is new in this file takes its translation from `elsewhere`, if it has one there.
+    """
     old = polib.pofile(str(file)) if file.exists() else polib.POFile()
+    english, done = list(english), {entry.msgid for entry in old.translated_entries()}
+    taken = {each.text for each in english if each.text in elsewhere} - done
+    old.extend(polib.POEntry(msgid=text, msgstr=elsewhere[text]) for text in taken)
     new = merged(old, english)
     text = str(new)
     if not file.exists() or file.read_text(encoding="utf-8") != text:

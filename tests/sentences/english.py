@@ -24,11 +24,8 @@ from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.kernel.typed_text import key_of, prose
 from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
-from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
-from consensus_lab.protocols.transactions.invariants import released
-from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files
-from consensus_lab.scenarios.chapters import CHAPTERS
-from consensus_lab.scenarios.free.boards import FREE_BOARDS
+from consensus_lab.scenarios.catalogue import protocol, scenario_files
+from consensus_lab.scenarios.descriptor import built_in, descriptor
 from consensus_lab.scenarios.polls import read_poll
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import PROSE, header_of, read_beats
@@ -86,6 +83,30 @@ class Sentence(NamedTuple):
     where: str
 
 
+def owner(path: Path) -> str:
+    """The protocol in whose folder a file is. Its sentences are in that protocol's catalogue."""
+    return next((name for name, each in built_in().items() if each.folder in path.parents), "")
+
+
+def of_protocol(name: str) -> Iterator[Sentence]:
+    """All that a protocol says: in its stories, its descriptor, its rules, its board and its invariants."""
+    own = descriptor(name)
+    yield from of_stories(name)
+    titles = (own.title, own.chapter, *(board.title for board in own.boards.values()))
+    yield from (Sentence(title, "a chapter or a free board") for title in titles if title)
+    kinds = (own.code(each) for references in own.problems.values() for each in references)
+    yield from (Sentence(kind.__doc__ or "", "a kind of problem") for kind in kinds)
+    yield from _of_rules(name)
+    roles = {role(cast, node) for cast in _variants(name) for node in cast.addresses}
+    yield from (Sentence(word, "the role of a node") for word in sorted(roles))
+    boards = style_of(protocol(name).cast()).boards
+    yield from (Sentence(board, "the name of a board") for board in boards if len(boards) > 1)
+    rows = (row for table in ("ELECTIONS", "REQUESTS") for row in getattr(protocol(name), table, ()))
+    yield from (Sentence(row, "a row of a table of costs") for row in rows)
+    yield from of_code(str(own.folder), of=name)
+    yield from _reasons(name)
+
+
 def of_stories(protocol: str) -> Iterator[Sentence]:
     """Titles, summaries, narration and questions of a protocol's scenarios, in the order of the story."""
     for name, path in scenario_files().items():
@@ -119,26 +140,30 @@ def _in_python(path: Path) -> Iterator[str]:
 
 
 def of_rules() -> Iterator[Sentence]:
-    """What every protocol promises, and the first line that each rule says of itself."""
+    """What the protocols of projects promise."""
     of_logs = (*replicated_log.INVARIANTS, *(claim for claim in replicated_log.EVENTUALLY if claim is not ANSWERED))
     of_projects = (*atomic_commit.INVARIANTS, atomic_commit.invariants.usefulness, *of_logs)
     yield from (Sentence(claim.sentence, f"a project, {claim.name}") for claim in of_projects)
-    yield from (Sentence(claim.sentence, f"copies, {claim.name}") for claim in (fitting, each_is_answered))
-    yield Sentence(released.sentence, "transactions, RELEASED")
-    for name in protocols():
-        searches = [wrong.search for wrong in wrong_answers(name) if wrong.search]
-        further = [each for one in searches for each in (one.claim, one.quiescent) if isinstance(each, Invariant)]
-        yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in further)
-        module = protocol(name)
-        goals = {goal_text(goal): None for cast in _variants(name) for goal in cast.eventually}
-        claims = {claim.name: claim for claim in (*module.INVARIANTS, *cast_of(name, search=True).invariants)}
-        yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in claims.values())
-        yield from (Sentence(goal, f"{name}, a goal") for goal in goals)
-        for process in {type(process): None for each in _variants(name) for process in each.processes.values()}:
-            for method in {rule.method: None for rule in process.RULES}:
-                told = (inspect.getdoc(getattr(process, method)) or "").partition("\n")[0]
-                if told:
-                    yield Sentence(told, f"{name}, {process.__name__}.{method}")
+
+
+def _of_rules(name: str) -> Iterator[Sentence]:
+    """What a protocol promises, and the first line that each rule says of itself."""
+    own = descriptor(name)
+    planned = map(own.code, (*own.edits.planned_invariants, *own.edits.planned_goals))
+    yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in planned)
+    searches = [wrong.search for wrong in wrong_answers(name) if wrong.search]
+    further = [each for one in searches for each in (one.claim, one.quiescent) if isinstance(each, Invariant)]
+    yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in further)
+    module = protocol(name)
+    goals = {goal_text(goal): None for cast in _variants(name) for goal in cast.eventually}
+    claims = {claim.name: claim for claim in (*module.INVARIANTS, *cast_of(name, search=True).invariants)}
+    yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in claims.values())
+    yield from (Sentence(goal, f"{name}, a goal") for goal in goals)
+    for process in {type(process): None for each in _variants(name) for process in each.processes.values()}:
+        for method in {rule.method: None for rule in process.RULES}:
+            told = (inspect.getdoc(getattr(process, method)) or "").partition("\n")[0]
+            if told:
+                yield Sentence(told, f"{name}, {process.__name__}.{method}")
 
 
 def _variants(name: str) -> Iterator[Cast]:
@@ -198,9 +223,12 @@ def of_solutions() -> Iterator[Sentence]:
                 yield Sentence(" ".join(text.split()), f"{path.parent.name}, {exercise.name}")
 
 
-def of_code(*folders: str) -> Iterator[Sentence]:
-    """What the code in these folders gives to `tr`, and the things that it counts with `counted`."""
-    for path in sorted(path for folder in folders for path in (PACKAGE / folder).rglob("*.py")):
+def of_code(*folders: str, of: str = "") -> Iterator[Sentence]:
+    """What the code in these folders gives to `tr`, and the things that it counts with `counted`.
+
+    Only the files of the protocol `of` count, or else those of none.
+    """
+    for path in sorted(path for folder in folders for path in (PACKAGE / folder).rglob("*.py") if owner(path) == of):
         yield from (Sentence(text, str(path.relative_to(PACKAGE))) for text in _said_in(path))
 
 
@@ -241,11 +269,9 @@ def of_recipes() -> Iterator[Sentence]:
 
 
 def of_boards() -> Iterator[Sentence]:
-    """What the board says of any protocol, and what the protocols' own boards say."""
+    """What the board says of any protocol, and what several protocols share."""
     yield from of_code("board", "protocols")
     yield from (Sentence(name, "the name of a round") for name in ROUND_NAMES)
-    several = (boards for name in protocols() if len(boards := style_of(next(iter(_variants(name)))).boards) > 1)
-    yield from (Sentence(name, "the name of a board") for boards in several for name in boards)
 
 
 def of_lint() -> Iterator[Sentence]:
@@ -308,31 +334,33 @@ def of_screen() -> Iterator[Sentence]:
         yield Sentence(group, "keys")
         yield from (Sentence(text, f"key {key.shown}") for key in keys for text in (key.word, key.does) if text)
     yield from (Sentence(meaning, f"sign {sign}") for sign, meaning in SIGNS)
-    yield from (Sentence(title, "a chapter") for title in CHAPTERS.values())
     yield from (Sentence(word, "a group of possible steps") for word in STEP_GROUPS)
     yield from (Sentence(word, "a kind of event") for word in VERBS.values())
     yield from (Sentence(word, "the state of a node") for word in STATUS_SIGNS)
-    roles = {role(cast, node) for name in protocols() for cast in _variants(name) for node in cast.addresses}
-    yield from (Sentence(word, "the role of a node") for word in sorted(roles))
     yield from of_code("tui", "zookeeper/serve/recordings")
 
 
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
     yield from of_code("cli", "kernel", "sim", "scenarios")
-    yield from (Sentence(each.title, "a free board") for each in FREE_BOARDS.values())
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())
 
 
 def of_reasons() -> Iterator[Sentence]:
     """What protocols and the simulator say of a run: why an invariant fails, or why something is impossible."""
+    yield from _reasons("")
+    yield from (Sentence(text, "a violated invariant") for text in COMPOSED)
+    yield Sentence("{node}'s rule {rule} raised {error} on {message}: {why}", "kernel/failure.py")
+
+
+def _reasons(of: str) -> Iterator[Sentence]:
     for place in REASONS:
-        for path in sorted(PACKAGE.glob(place)):
+        for path in sorted(path for path in PACKAGE.glob(place) if owner(path) == of):
             tree = ast.parse(path.read_text(encoding="utf-8"))
             where = str(path.relative_to(PACKAGE))
             texts = (text for text in _finished(tree) if len(WORDS.findall(text)) > 1 and "\\" not in text)
             yield from (Sentence(text, where) for text in texts)
-    for path in sorted((PACKAGE / "protocols").rglob("*.py")):
+    for path in sorted(path for path in (PACKAGE / "protocols").rglob("*.py") if owner(path) == of):
         for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             match call:
                 case ast.Call(
@@ -340,8 +368,6 @@ def of_reasons() -> Iterator[Sentence]:
                     [ast.JoinedStr() | ast.Constant(), *_],
                 ):
                     yield from (Sentence(text, str(path.relative_to(PACKAGE))) for text in _finished(call.args[0]))
-    yield from (Sentence(text, "a violated invariant") for text in COMPOSED)
-    yield Sentence("{node}'s rule {rule} raised {error} on {message}: {why}", "kernel/failure.py")
 
 
 def _finished(node: ast.AST) -> Iterator[str]:

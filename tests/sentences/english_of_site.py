@@ -8,8 +8,7 @@ from typing import Any
 import yaml
 
 from consensus_lab.check.linearizability import HistoryRuling
-from consensus_lab.problems.catalogue import KINDS as PROBLEM_KINDS
-from consensus_lab.scenarios.catalogue import protocol, protocols
+from consensus_lab.problems.catalogue import ACROSS
 from consensus_lab.scenarios.contrast import load_contrast, shipped
 from consensus_lab.scenarios.contrast import result as contrast
 from consensus_lab.site.tables import costs, transitions
@@ -19,7 +18,7 @@ from tests.sentences.english import SITE, Sentence, of_code
 def of_site() -> Iterator[Sentence]:
     """What the build of the site puts into its pages, and the names in its menu."""
     yield from of_code("site", "problems")
-    yield from (Sentence(kind.__doc__ or "", "a kind of problem") for kind in PROBLEM_KINDS.values())
+    yield from (Sentence(kind.__doc__ or "", "a kind of problem") for kinds in ACROSS.values() for kind in kinds)
     config = yaml.safe_load((SITE / "mkdocs.yml").read_text(encoding="utf-8"))
     yield Sentence(config["site_description"], "mkdocs.yml")
     yield from (Sentence(palette["toggle"]["name"], "mkdocs.yml") for palette in config["theme"]["palette"])
@@ -29,9 +28,6 @@ def of_site() -> Iterator[Sentence]:
     yield from (Sentence(ruling.value.capitalize(), "a verdict on a history") for ruling in HistoryRuling)
     yield Sentence(f"{{nodes}} {contrast.BY_SNAPSHOT}", "who knows a decision, in the comparison of protocols")
     yield Sentence(costs.EPOCH, "a row of a table of costs")
-    for table in ("ELECTIONS", "REQUESTS"):
-        rows = (row for name in protocols() for row in getattr(protocol(name), table, ()))
-        yield from (Sentence(row, "a row of a table of costs") for row in rows)
     for name in shipped():
         script = load_contrast(name)
         yield from (Sentence(text, f"the fault script {name}") for text in (script.title, script.summary))

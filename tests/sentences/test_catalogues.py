@@ -5,10 +5,11 @@ import string
 import polib
 import pytest
 
-from tests.sentences.catalogues import AREAS, FOLDER, gaps, merged
+from tests.sentences.catalogues import AREAS, FOLDER, files, gaps, merged
 from tests.sentences.english import Sentence
 
-FILES = sorted(FOLDER.glob("*/*.po"))
+FILES = files()
+every_file = pytest.mark.parametrize(("code", "area"), FILES)
 
 
 def placeholders(text: str) -> set[str]:
@@ -16,36 +17,35 @@ def placeholders(text: str) -> set[str]:
 
 
 def test_each_language_has_a_file_for_each_area():
-    languages = {file.parent for file in FILES}
-    assert languages
-    assert set(FILES) == {folder / f"{area}.po" for folder in languages for area in AREAS}
+    assert FILES
+    assert {*FOLDER.glob("*/*.po"), *FOLDER.parent.glob("*/*/*.po")} == {*FILES.values()}, "run 'make sentences'"
 
 
-@pytest.mark.parametrize("file", FILES, ids=lambda file: f"{file.parent.name}-{file.stem}")
-def test_it_has_the_sentences_of_today(file):
-    catalogue = polib.pofile(str(file))
-    english = [sentence.text for sentence in AREAS[file.stem]()]
+@every_file
+def test_it_has_the_sentences_of_today(code, area):
+    catalogue = polib.pofile(str(FILES[code, area]))
+    english = [sentence.text for sentence in AREAS[area]()]
     assert {entry.msgid for entry in catalogue} == set(english), "run 'make sentences', and translate what it lists"
 
 
-@pytest.mark.parametrize("file", FILES, ids=lambda file: f"{file.parent.name}-{file.stem}")
-def test_a_translation_has_the_same_placeholders(file):
-    for entry in polib.pofile(str(file)).translated_entries():
+@every_file
+def test_a_translation_has_the_same_placeholders(code, area):
+    for entry in polib.pofile(str(FILES[code, area])).translated_entries():
         if "{" in entry.msgid:
             assert placeholders(entry.msgstr) == placeholders(entry.msgid), entry.msgid
 
 
-@pytest.mark.parametrize("file", FILES, ids=lambda file: f"{file.parent.name}-{file.stem}")
-def test_no_sentence_lacks_its_translation(file):
-    assert gaps(polib.pofile(str(file))) == []
+@every_file
+def test_no_sentence_lacks_its_translation(code, area):
+    assert gaps(polib.pofile(str(FILES[code, area]))) == []
 
 
 def test_a_sentence_has_one_translation_in_all_files():
     """The program reads all files into one table, so a word such as "yes" cannot differ from story to story."""
     found = {}
-    for file in FILES:
-        for entry in polib.pofile(str(file)).translated_entries():
-            found.setdefault((file.parent.name, entry.msgid), set()).add(entry.msgstr)
+    for code, area in FILES:
+        for entry in polib.pofile(str(FILES[code, area])).translated_entries():
+            found.setdefault((code, entry.msgid), set()).add(entry.msgstr)
     assert {sentence: texts for sentence, texts in found.items() if len(texts) > 1} == {}
 
 

@@ -12,7 +12,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.protocols import paxos
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.chapters import chapters
-from consensus_lab.scenarios.free.boards import FREE_BOARDS
+from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.sim import Crash, Drop, Partition, WorldTrace
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.board.compare import TwoBoards
@@ -255,7 +255,7 @@ def test_two_boards_open_at_the_round_in_which_the_runs_part() -> None:
 @pytest.mark.long
 def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = Contents()
-    assert contents.stories == [*scenario_files(), *lecture_files(), *FREE_BOARDS]
+    assert contents.stories == [*scenario_files(), *lecture_files(), *free_boards()]
     assert [name for names in chapters().values() for name in names] == list(scenario_files())
     for name in contents.stories:
         assert contents.chosen == name

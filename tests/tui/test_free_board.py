@@ -10,9 +10,11 @@ from textual import events
 
 from consensus_lab.cli import play, run
 from consensus_lab.scenarios.catalogue import make_cast, protocols, scenario_files, settings_of
-from consensus_lab.scenarios.chapters import KEY_STORIES, PAIRS, TOPICS, chapters
+from consensus_lab.scenarios.chapters import chapters, key_stories, topics
+from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.free.experiments import typed
 from consensus_lab.sim import Crash
+from consensus_lab.site.reference import cast_list
 from consensus_lab.tui.board.compare import TwoBoards
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
@@ -162,8 +164,12 @@ def test_a_teachers_words_find_the_story(words, first):
 
 
 def test_the_tables_name_real_stories_and_each_chapter_has_a_few_marks():
-    assert {*KEY_STORIES, *" ".join(TOPICS.values()).split()}.union(*PAIRS) <= {*scenario_files(), *protocols()}
-    assert all(3 <= len({*names} & {*KEY_STORIES}) <= 4 for names in chapters().values())
+    paired = {each.story(name) for each in descriptors() for pair in each.pairs for name in pair}
+    named = {*key_stories(), *paired, *(name for _, names in topics() for name in names)}
+    assert named - {*scenario_files(), *protocols()} == set(), "a protocol.toml names these, but they do not exist"
+    for title, names in chapters().items():
+        marked = len({*names} & key_stories())
+        assert min(3, len(names)) <= marked <= 4, f"list 3 or 4 key_stories for '{title}' in its protocol.toml"
 
 
 @pytest.mark.long
@@ -202,6 +208,9 @@ def test_the_key_line_keeps_the_faults_and_side_by_side_names_its_fault():
 @pytest.mark.parametrize("folder", ["pages", "zh"])
 def test_the_manual_lists_the_parameters_of_every_cast(folder):
     lines = (ROOT / "site" / folder / "scenario-files.md").read_text(encoding="utf-8").splitlines()
-    for name in protocols():
-        row = next(line for line in lines if line.startswith(f"| `{name}` |"))
+    rows = {name: line for name in protocols() for line in lines if line.startswith(f"| `{name}` |")}
+    assert len(rows) >= 12
+    generated = {entry.partition("\n")[0].strip("*"): entry for entry in cast_list().split("\n\n")}
+    for name in protocols():  # the reference is made from the casts, so a new protocol needs no row
+        row = rows.get(name, generated[name])
         assert [word for word in settings_of(make_cast(name, ())) if f"`{word}" not in row] == []

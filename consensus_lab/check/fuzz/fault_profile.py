@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Cast, Links, Process
+from consensus_lab.kernel.process import can_lead
 from consensus_lab.sim.chance import Distribution, Exponential, HeavyTail, Stream, Uniform, openings
 from consensus_lab.sim.conditions import DATAGRAM, FSYNC
 from consensus_lab.sim.machine import microseconds
@@ -199,11 +200,6 @@ def impossible_for(cast: Cast) -> dict[str, str]:
         **({} if writes else dict.fromkeys(OF_DISKS, "writes nothing to a disk")),
         **({} if any(map(can_lead, cast.processes.values())) else {"leader": "has no leader"}),
     }
-
-
-def can_lead(process: Process) -> bool:
-    """Whether `leads` can ever be true: the class defines it, or its state can be called LEADING."""
-    return type(process).leads is not Process.leads or hasattr(type(process.state), "LEADING")
 
 
 def durations(distribution: Distribution) -> Durations:

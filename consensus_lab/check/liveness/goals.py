@@ -2,22 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Address, Cast, Invariant, View
-from consensus_lab.sim import RuleFailed, World
-from consensus_lab.sim.pickers import Seeded, play
-
-SEEDS = range(1, 4)
-MOST_STEPS = 1_000
-
-
-def deciders(cast: Cast) -> frozenset[Address]:
-    """The nodes that decide in runs without faults; all nodes if a rule raises in one."""
-    try:
-        start = World.of(cast)
-        ends = [step.world for seed in SEEDS for step in play(start, Seeded(seed), steps=MOST_STEPS)[-1:]]
-    except RuleFailed:
-        return frozenset(cast.addresses)
-    return frozenset(decision.node for world in (start, *ends) for decision in world.decisions)
+from consensus_lab.kernel import Cast, Invariant, View
+from consensus_lab.sim.pickers import deciders
 
 
 def everyone_decides(cast: Cast) -> Invariant:

@@ -14,11 +14,11 @@ from consensus_lab.grading.again.stored import Stored, classes_in, stored
 from consensus_lab.grading.findings import Refuted, command_in
 from consensus_lab.grading.grade import PLUGIN, grade, modules_for
 from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.grading.rerun import Verdict, no_longer_fails, still_fails
 from consensus_lab.grading.same_marks.imports import import_from_source
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import debugged
-from consensus_lab.scenarios.rerun import Verdict, no_longer_fails, still_fails
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import files_of

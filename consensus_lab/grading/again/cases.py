@@ -8,12 +8,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.rerun import Verdict, no_longer_fails, rerun, still_fails, verdict_on, who_waits
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import own_steps
-from consensus_lab.scenarios.rerun import Verdict, no_longer_fails, rerun, still_fails, verdict_on, who_waits
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
 

@@ -1,7 +1,7 @@
 """A key-value store on any replicated log: its operations, and the base class of its servers.
 
 The store and its log are two objects in one process. So they crash together and share one journal, but their fields
-and rules cannot get in each other's way. `scenarios.store_cast` adds the clients and the judge.
+and rules cannot get in each other's way. `analysis.store_cast` adds the clients and the judge.
 """
 
 from __future__ import annotations

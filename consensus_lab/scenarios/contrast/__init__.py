@@ -1,23 +1,20 @@
 """Runs the same faults on several protocols and compares them: who decides, who blocks, and what it costs.
 
-A script speaks of "the leader" and "the decision". `players` says what these are in each protocol; all results are read
+A script speaks of "the leader" and "the decision". A `Player` says what these are in a protocol; all results are read
 from the trace.
 """
 
 from consensus_lab.scenarios.contrast.own import is_own, own_player
-from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.contrast.players import Player
+from consensus_lab.scenarios.contrast.players import players as _players
 from consensus_lab.scenarios.contrast.result import Result, perform, rows
 from consensus_lab.scenarios.contrast.script import ContrastScript, load_contrast, shipped
 
-__all__ = [
-    "PLAYERS",
-    "ContrastScript",
-    "Player",
-    "Result",
-    "is_own",
-    "load_contrast",
-    "own_player",
-    "perform",
-    "rows",
-    "shipped",
-]
+__all__ = ["ContrastScript", "Player", "Result", "is_own", "load_contrast", "own_player", "perform", "rows", "shipped"]
+
+
+def __getattr__(name: str) -> tuple[Player, ...]:
+    """`PLAYERS` is made when it is asked for, because the modules that hold the players import this one."""
+    if name != "PLAYERS":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return tuple(_players())

@@ -4,23 +4,25 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from consensus_lab.check.liveness.goals import deciders
 from consensus_lab.kernel import Cast
+from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.kernel.typed_text import key_of
-from consensus_lab.scenarios.catalogue import protocol
-from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.catalogue import all_protocols, protocol, protocols
+from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.costs import settled
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.script import header_of
 from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.sim.pickers import deciders
 
 
 def is_own(name: str) -> bool:
-    """Whether this names a protocol of the user's: by a Python file, or by a story or a trace that plays with it.
+    """Whether this names a protocol of the user's: an installed one, a Python file, or a story or a trace of it.
 
     A fault script has no line ``protocol:``, because it fits every protocol.
     """
-    if ".py" in name or is_trace(name):
+    if ".py" in name or is_trace(name) or name in {*all_protocols()} - {*protocols()}:
         return True
     keys, _ = header_of(beginning(name))
     return any((key_of(line) or ("",))[0] == "protocol" for _, line in keys)
@@ -29,9 +31,9 @@ def is_own(name: str) -> bool:
 def own_player(target: str) -> Player:
     """The target of a user, ready for a fault script. Raises BadInput if it does not exist."""
     cast = cast_of(target)
-    for player in PLAYERS:
-        if player.name == cast.protocol and not cast.source:
-            return replace(player, name=target, cast=_with_classes_of(cast, player.cast))
+    if (own := descriptor_of(cast)).player:
+        player: Player = own.code(own.player)
+        return replace(player, name=target, cast=_with_classes_of(cast, player.cast))
     silent = frozenset(cast.addresses) - (deciders(cast) or frozenset(cast.addresses))
     player = Player(target, cast, None, lambda value: True, None, "", cast.servers[0], never_decide=silent)
     if not cast.requests:
@@ -46,5 +48,5 @@ def own_player(target: str) -> Player:
 def _with_classes_of(cast: Cast, usual: Cast) -> Cast:
     """The cast that is usually compared, with the user's classes."""
     classes = {name: kind for name, kind in cast.parameters.items() if isinstance(kind, type)}
-    made: Cast = protocol(usual.protocol).cast(**{**usual.parameters, **classes})
+    made: Cast = protocol(protocol_reference(usual)).cast(**{**usual.parameters, **classes})
     return made

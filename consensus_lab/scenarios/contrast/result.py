@@ -8,9 +8,10 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cost, Violation
 from consensus_lab.protocols.commitment import Abort, Commit
-from consensus_lab.scenarios.contrast.players import PLAYERS, Player
+from consensus_lab.scenarios.contrast.players import Player, players
 from consensus_lab.scenarios.contrast.script import ContrastScript, Performance
 from consensus_lab.scenarios.costs import measure, with_the_start
+from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import Submit, World
@@ -134,5 +135,5 @@ def _informed(world: World, player: Player) -> set[Address]:
 
 
 def rows(script: ContrastScript) -> Iterator[Result]:
-    """The results of all protocols, in the order of the course."""
-    return (perform(script, player) for player in PLAYERS)
+    """The results of this package's protocols, in the order of the course. Each of them can play every script."""
+    return (perform(script, player) for player in players() if player.name in built_in())

@@ -7,7 +7,7 @@
     crash the leader
     wait 60 s
 
-The actions are those of `BEATS`; ``#`` starts a comment. `players` says who leads and what deciding is.
+The actions are those of `BEATS`; ``#`` starts a comment. A `Player` says who leads and what deciding is.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from consensus_lab.check.fuzz.fault_profile import can_lead
 from consensus_lab.kernel import Address, Decision, Links
 from consensus_lab.kernel.bad_input import cited
+from consensus_lab.kernel.process import can_lead
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.kernel.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.catalogue import scenario_name

@@ -17,8 +17,9 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import NO_REQUESTS, recast, settings_of, words_of
-from consensus_lab.scenarios.free.boards import MOST, has_parts_for_two
-from consensus_lab.scenarios.free.typed import FORMS, cleaned, request_of
+from consensus_lab.scenarios.descriptor import descriptor_of
+from consensus_lab.scenarios.free.boards import MOST
+from consensus_lab.scenarios.free.typed import cleaned, request_of
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
@@ -110,7 +111,7 @@ def typed(text: str, node: Address, start: World, steps: Sequence[WorldStep]) ->
         world = switched_on(recast(cast, parameters))
     elif node not in world.machines:
         raise BadInput(tr("The requests of this protocol carry no value."))
-    elif cast.requests and cast.protocol in FORMS and not cast.source and (_proposers(cast) or not _made(steps)):
+    elif cast.requests and descriptor_of(cast).typed and (_proposers(cast) or not _made(steps)):
         parameters = dict([NO_REQUESTS])
     woken, note = list[str](), in_vain(world, node)
     if world.machines[node].paused:
@@ -232,7 +233,7 @@ def _one_more(world: World, steps: Sequence[WorldStep]) -> Experiment:
                 "No client can be added here: its clients are not nodes of the picture, or their number is fixed."
             )
         )
-    if count >= MOST or has_parts_for_two(cast) or settings.get("bare") or settings.get("caller"):
+    if count >= MOST or descriptor_of(cast).fixed_size or settings.get("bare") or settings.get("caller"):
         return add._replace(refusal=tr("This board takes no more than {count} clients.", count=count))
     more = {word: str(count + 1)}
     if cast.protocol == "zookeeper":

@@ -6,7 +6,7 @@ Any protocol, also a user's own, takes a message as a scenario writes it: ``Prop
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from typing import Any
 
@@ -15,6 +15,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.typed_text import plain
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.reading import BadChoice, read_choice
@@ -22,50 +23,21 @@ from consensus_lab.sim.reading import BadChoice, read_choice
 LONGEST = 200
 LONGEST_VALUE = 16
 """Characters of a line, and of a value, which must fit into a box of the picture."""
-WRITE = "WriteRequest(session={session}, cxid={cxid}, operation=%s)"
-READ = "ReadRequest(session={session}, cxid={cxid}, query=%s)"
-SYNC = ("sync", "SyncRequest(session={session}, cxid={cxid})")
-FORMS = {
-    "ping": {"A2": ("VALUE", "Book({0})")},
-    "copies": {"read": ("read|get", "Read()"), "pizza": ("(?:write |set )?VALUE", "Write({0})")},
-    "clocks": {"deposit 20": ("(?:deposit |add )?NUMBER", "Deposit({0})"), "double": ("double", "Double()")},
-    "voting": {"pizza": ("(?:propose )?VALUE", "Propose({0})")},
-    "paxos": {"pizza": ("(?:propose )?VALUE", "Propose({0})")},
-    "multi-paxos": {
-        "add x 5": ("add WORD NUMBER", "Call(Add({0}, {1}))"),
-        "get x": ("(?:get|read) WORD", "Call(Get({0}))"),
-        "set x 7": ("(?:set|put) WORD NUMBER", "Call(Put({0}, {1}))"),
-        "set y pizza": ("(?:set|put) WORD VALUE", "Call(Put({0}, {1}))"),
-    },
-    "zab": {
-        "add 5": ("(?:add |write )?NUMBER", WRITE % "Increment({0})"),
-        "read": ("read|get", READ % "Total"),
-        "sync": SYNC,
-    },
-    "zab map": {
-        "set x pizza": ("(?:set|put) WORD VALUE", WRITE % "Put({0}, {1})"),
-        "get x": ("(?:get|read) WORD", READ % "Get({0})"),
-        "sync": SYNC,
-    },
-    "zab words": {"pizza": ("VALUE", WRITE % "Ask({0})")},
-}
-"""By protocol and by an example: the pattern of a line, and the message that it stands for."""
 PARTS = {"VALUE": "(.+)", "WORD": r"(\S+)", "NUMBER": "(-?[0-9]{1,9})"}
-COMMANDS = ("create -e /a hi", "set /a ho", "get -w /a", "ls -w /", "delete /a", "close")
-WITHOUT_VALUES = ("transactions", "two-phase-commit", "three-phase-commit", "election")
+"""The placeholders in the patterns of a descriptor's `typed`."""
 MESSAGE = re.compile(r"[A-Z]\w*\(.*")
 
 
-def _forms(cast: Cast) -> dict[str, tuple[str, str]]:
-    of_application = FORMS.get(f"{cast.protocol} {cast.parameters.get('application')}")
-    return {} if cast.source else of_application or FORMS.get(cast.protocol, {})
+def _forms(cast: Cast) -> Mapping[str, tuple[str, str]]:
+    return descriptor_of(cast).typed or {}
 
 
 def examples(cast: Cast) -> tuple[str, ...]:
     """Lines that can be typed. There are none for a protocol whose requests carry no value."""
-    if not cast.source and cast.protocol in ("zookeeper", *WITHOUT_VALUES):
-        return COMMANDS if cast.protocol == "zookeeper" else ()
-    return tuple(_forms(cast)) or tuple(dict.fromkeys(render(request) for _, request in cast.requests))[:2]
+    own = descriptor_of(cast)
+    if own.commands or own.typed is not None:
+        return own.commands or tuple(_forms(cast))
+    return tuple(dict.fromkeys(render(request) for _, request in cast.requests))[:2]
 
 
 def examples_in(world: World) -> tuple[str, ...]:
@@ -79,11 +51,11 @@ def receivers(world: World) -> list[Address]:
     """The nodes that take typed requests, also those that are down."""
     cast = world.cast
     if not examples(cast):
-        return list(cast.addresses) if cast.source else []
-    if cast.protocol == "zookeeper":
+        return list(cast.addresses) if cast.source and descriptor_of(cast).typed is None else []
+    if descriptor_of(cast).commands:
         return [node for node, process in cast.processes.items() if process.role == "client"]
-    kinds = [words_of(cast)[message.partition("(")[0]] for _, message in _forms(cast).values()]
-    kinds = kinds or [type(request) for _, request in cast.requests]
+    words, names = words_of(cast), (message.partition("(")[0] for _, message in _forms(cast).values())
+    kinds = [words[name] for name in names if name in words] or [type(request) for _, request in cast.requests]
     return [node for node, process in cast.processes.items() if any(map(process.hears, kinds))]
 
 
@@ -98,10 +70,8 @@ def request_of(text: str, node: Address, world: World, steps: Sequence[WorldStep
     """What this line asks of the node, after these steps. Raises BadInput, and Impossible if the node is down."""
     text, cast = cleaned(text), world.cast
     if not MESSAGE.fullmatch(text):
-        if cast.protocol == "zookeeper":
-            from consensus_lab.scenarios.free.shell_commands import request_for  # it loads ZooKeeper
-
-            return Submit(node, request_for(text))
+        if (own := descriptor_of(cast)).read_command:
+            return Submit(node, own.code(own.read_command)(text))
         text = _written_out(text, node, world, steps)
     try:
         choice = read_choice(f"submit {node} {text}", world, words_of(cast))
@@ -121,7 +91,7 @@ def _written_out(text: str, node: Address, world: World, steps: Sequence[WorldSt
         if found := re.fullmatch(re.sub("[A-Z]+", lambda part: PARTS[part[0]], pattern), text, re.IGNORECASE):
             parts = zip(re.findall("[A-Z]+", pattern), found.groups(), strict=True)
             values = [int(part) if kind == "NUMBER" else render(_short(part)) for kind, part in parts]
-            return message.format(*values, session=cast.addresses.index(node) + 1, cxid=cxid)
+            return message.format(*values, session=cast.addresses.index(node) + 1, cxid=cxid, number=len(made) + 1)
     if text and not _forms(cast) and examples(cast) and (like := _with_value(cast.requests[0][1], text)):
         return render(like)
     if not examples(cast):

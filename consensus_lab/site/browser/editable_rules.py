@@ -20,6 +20,7 @@ from consensus_lab.check.unused_rules import FOR_SCREENS
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World
 from consensus_lab.site.browser.completions import members_of
@@ -67,15 +68,17 @@ class Editable(NamedTuple):
 def editable_rules(performance: Performance) -> dict[str, Editable]:
     """By name. What the story calls last comes first, because its beginning only sets the scene."""
     cast = performance.scenario.cast
+    own = descriptor_of(cast).package
+    installed = () if not own or own.startswith(SHIPPED) else (own,)
     called = [
         rule._replace(decisive=decisive)
-        for place, decisive in reversed(_called(performance).items())
+        for place, decisive in reversed(_called(performance, (SHIPPED, *installed)).items())
         if (rule := _written_at(*place, ran=True))
     ]
     recipe = [rule for rule in called if rule.home.startswith(RECIPES)]
     main = recipe[-1].home if recipe else ""
     recipe.sort(key=lambda rule: (rule.home != main, rule.home, "__" in rule.name, rule.line))
-    others = [rule for rule in (*called, *_methods(cast)) if rule.home.startswith(OF_PROTOCOLS)]
+    others = [rule for rule in (*called, *_methods(cast)) if rule.home.startswith((*OF_PROTOCOLS, *installed))]
     for part in () if recipe else OF_ZOOKEEPER:
         others += [rule for rule in called if rule.home == part and "._" not in rule.name]
     found: dict[str, Editable] = {}
@@ -112,8 +115,8 @@ def listed(rules: dict[str, Editable], taught: Sequence[Sequence[str]]) -> list[
     ]
 
 
-def _called(performance: Performance) -> dict[tuple[str, str], bool]:
-    """The module and the name of each function that the steps call, in the order of their first calls.
+def _called(performance: Performance, packages: tuple[str, ...]) -> dict[tuple[str, str], bool]:
+    """The module and the name of each function of these packages that the steps call, by their first calls.
 
     The value says whether the highlighted step calls it.
     """
@@ -139,7 +142,7 @@ def _called(performance: Performance) -> dict[tuple[str, str], bool]:
         sys.setprofile(before)
         if collects:
             gc.enable()
-    return {(home, code.co_qualname): code in decisive for code, home in seen.items() if home.startswith(SHIPPED)}
+    return {(home, code.co_qualname): code in decisive for code, home in seen.items() if home.startswith(packages)}
 
 
 def _methods(cast: Cast) -> Iterator[Editable]:

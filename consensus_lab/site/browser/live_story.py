@@ -18,7 +18,7 @@ from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
+from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
 from consensus_lab.scenarios.free_run import free_run
 from consensus_lab.scenarios.further_requests import picker_after, requests_for
@@ -45,7 +45,7 @@ RECENT = 5
 @cache
 def as_written(name: str) -> tuple[Performance, dict[str, Editable]]:
     """A story or a free board, and those of its rules that may be edited. Raises BadInput for an unknown name."""
-    if name in FREE_BOARDS:
+    if name in free_boards():
         board = free_board(name)
         return board.perform(), editable_rules(free_run(name, board.cast).perform())
     performance = load_scenario(name).perform()

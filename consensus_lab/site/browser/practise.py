@@ -2,7 +2,7 @@
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.export import export_deck
-from consensus_lab.problems.catalogue import CHAPTERS, problems_of
+from consensus_lab.problems.catalogue import kinds_by_chapter, problems_of
 from consensus_lab.problems.formats import statement
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
@@ -14,5 +14,6 @@ def practise(chapter: str, number: int, seed: str, script: str) -> object:
         read = read_script(script, chapter)
         story = Scenario(read.title, read.cast, read.perform, conditions=read.conditions, board=read.board)
         return export_deck(deck_of(story.perform()))
-    problem = next(problems_of(CHAPTERS[chapter][number % len(CHAPTERS[chapter])], f"{seed}/{number}"))
+    kinds = kinds_by_chapter()[chapter]
+    problem = next(problems_of(kinds[number % len(kinds)], f"{seed}/{number}"))
     return problem._asdict() | {"run": problem.script, "statement": statement(problem)}

@@ -16,6 +16,7 @@ from consensus_lab.kernel import Cast, Invariant, Links
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.faults import Resume
@@ -35,8 +36,8 @@ def usual_bound(performance: Performance) -> list[dict[str, Any]]:
     """The kinds of faults that a search of this story may add. It begins with those that the story itself has."""
     cast = performance.scenario.cast
     had = Counter(step.choice.verb for step in performance.trace)
-    commits = "commit" in cast.protocol or cast.protocol == "transactions"  # they are about faults, and small
-    kinds = [("crashes", tr("crashed nodes"), had["crash"] or commits)]
+    own = descriptor_of(cast)
+    kinds = [("crashes", tr("crashed nodes"), had["crash"] or own.always_faulty)]
     if cast.links is Links.FIFO:
         kinds.append(("resets", tr("broken connections"), had["reset"]))
     else:
@@ -44,8 +45,8 @@ def usual_bound(performance: Performance) -> list[dict[str, Any]]:
     kinds.append(("cuts", tr("cut links"), had["cut"] + had["partition"]))
     kinds = [(name, words, min(int(count), 1)) for name, words, count in kinds]
     timeouts = tr("expired timers or sessions") if cast.protocol == "zookeeper" else tr("expired timers")
-    most = MOST if cast.protocol in ("copies", "election", "zab") else 1  # in these each node needs a timer of its own
-    kinds.append(("timeouts", timeouts, min(int(had["fire"] or commits), most)))
+    most = MOST if own.timer_per_node else 1
+    kinds.append(("timeouts", timeouts, min(int(had["fire"] or own.always_faulty), most)))
     return [{"name": name, "words": words, "count": count, "most": MOST} for name, words, count in kinds]
 
 

@@ -10,8 +10,8 @@ from textual.binding import Binding
 from consensus_lab.board.lectures import is_lecture, lecture_files
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.chapters import KEY_STORIES, chapters
-from consensus_lab.scenarios.free.boards import FREE_BOARDS
+from consensus_lab.scenarios.chapters import chapters, key_stories
+from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.tui.board.canvas import Canvas
 from consensus_lab.tui.board.keys import START_GROUPS
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
@@ -36,10 +36,10 @@ class Contents:
 
     def __init__(self, current: str = "", *, returns: bool = False) -> None:
         """`returns`: there is a run to return to."""
-        self.chapters = {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(FREE_BOARDS)}
+        self.chapters = {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(free_boards())}
         self.stories = [name for names in self.chapters.values() for name in names]
         self.chosen = current if current in self.stories else self.stories[0]
-        self.returns = returns
+        self.returns, self.key_stories = returns, key_stories()
         self._first = 0  # the first story of the chapter that is in sight
         self._digits = ""  # those that have chosen the story
 
@@ -83,7 +83,7 @@ class Contents:
             "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."
         )
         summaries = {
-            each: Sheet().say(free if each in FREE_BOARDS else translated(about(each)[1]), width) for each in names
+            each: Sheet().say(free if each in free_boards() else translated(about(each)[1]), width) for each in names
         }
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
         foot.say(f"consensus-lab play {self.chosen}", width, "grey")
@@ -111,7 +111,7 @@ class Contents:
 
     def _row(self, number: int, name: str, width: int) -> Sheet:
         chosen = name == self.chosen
-        sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in KEY_STORIES else ' '} "
+        sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in self.key_stories else ' '} "
         row = Sheet().say(translated(about(name)[0]), width - len(sign), "blue" if chosen else "ink", bold=chosen)
         for y, line in enumerate(row.lines):
             line[0] = Span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")

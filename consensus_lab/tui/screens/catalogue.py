@@ -8,8 +8,8 @@ from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.chapters import KEY_STORIES, search
-from consensus_lab.scenarios.free.boards import FREE_BOARDS
+from consensus_lab.scenarios.chapters import key_stories, search
+from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.screens.dialog import SearchDialog
@@ -30,14 +30,14 @@ class Catalogue(SearchDialog):
 def catalogue(current: str) -> SearchDialog:
     """The dialog that answers with the name of a scenario or of a free board."""
     entries: list[tuple[str, str | None]] = []
-    protocol = ""
+    protocol, keys = "", key_stories()
     for name in scenario_files():
         if name.partition("/")[0] != protocol:
             protocol = name.partition("/")[0]
             entries.append((protocol, None))
-        entries.append((f"{'★' if name in KEY_STORIES else ' '} {title_of(name)}", name))
+        entries.append((f"{'★' if name in keys else ' '} {title_of(name)}", name))
     entries.append((tr("Free boards"), None))
-    entries += [("  " + tr("Free board: {title}", title=title_of(name)), name) for name in FREE_BOARDS]
+    entries += [("  " + tr("Free board: {title}", title=title_of(name)), name) for name in free_boards()]
     return Catalogue(tr("scenarios"), entries, current)
 
 
@@ -52,8 +52,8 @@ def about(name: str) -> tuple[str, str]:
 @cache
 def _about_story(name: str) -> tuple[str, str]:
     """The title and the summary of a story, in English; for one that cannot be read, why."""
-    if name in FREE_BOARDS:
-        return FREE_BOARDS[name].title, ""
+    if name in free_boards():
+        return free_boards()[name].title, ""
     try:
         story = load_scenario(name)
     except BadInput as error:

@@ -17,7 +17,7 @@ from collections import Counter
 from consensus_lab.board.branches import why_nothing
 from consensus_lab.board.waves import is_heartbeat, sends
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.free.boards import FREE_BOARDS, free_board
+from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.progress import awaited_by, lacks_a_quorum, waits
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.user_files import BadInput
@@ -28,7 +28,7 @@ from consensus_lab.tui.opening import free_session, of_performance
 from tests.board.what_if import promises
 from tests.board.what_if.every_fault import Proof, summary, twin_of
 
-BOARDS = (*FREE_BOARDS, *scenario_files())
+BOARDS = (*free_boards(), *scenario_files())
 MOST_ACTIONS = 6
 MARKED = "(not possible)"
 EXCUSE = "does not allow for"
@@ -38,7 +38,7 @@ class Mixes(Proof):
     """The mixes of one story or free board."""
 
     def perform(self):
-        return (free_board if self.name in FREE_BOARDS else load_scenario)(self.name).perform()
+        return (free_board if self.name in free_boards() else load_scenario)(self.name).perform()
 
     def play(self, seed):
         self.dice, self.done = random.Random(f"{self.name} {seed}"), []
@@ -52,7 +52,7 @@ class Mixes(Proof):
         self.failures += [f"{each}   <- python -m {__spec__.name} {self.name} --show {seed}" for each in found.values()]
 
     def of_mix(self):
-        is_free = self.name in FREE_BOARDS
+        is_free = self.name in free_boards()
         session = free_session(self.performance.scenario) if is_free else of_performance(self.performance)
         session.polls.clear()
         self.model, self.is_right = BoardModel(session), is_right(self.performance)

@@ -4,11 +4,11 @@ import pytest
 
 from consensus_lab.board.deck import Deck, Telling
 from consensus_lab.scenarios.free import experiments
-from consensus_lab.scenarios.free.shell_commands import request_for
 from consensus_lab.scenarios.free.typed import examples_in
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.faults import Crash, Recover
 from consensus_lab.zookeeper.recipes.locks import WriteLock
+from consensus_lab.zookeeper.shell.simulated import request_for
 from consensus_lab.zookeeper.simulation.board.tree import tree_board
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.cast import cast

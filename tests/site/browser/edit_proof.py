@@ -18,14 +18,14 @@ from functools import cache
 from consensus_lab.check import Ruling, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.scenarios.catalogue import make_cast, protocols
+from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import search
-from consensus_lab.site.browser.trial_plans import PLANS, VARIANT
+from consensus_lab.site.browser.trial_plans import variant_of
 from tests.site.browser.harmless_edits import HARMLESS
 from tests.site.browser.wrong_edits import Edit, mechanical, offered, ours
 
@@ -79,7 +79,7 @@ def broken_promise(edit: Edit) -> str:
     """What the oracle finds with this edit, in an attack that the original rules withstand."""
     performance, rules = as_written(edit.story)
     cast = performance.scenario.cast
-    variant = tuple(pair for pair in cast_words(cast.parameters) if pair[0] in VARIANT)
+    variant = variant_of(cast.protocol, cast.parameters)
     for number in range(len(ATTACKS[cast.protocol])):
         with Edits(rules, {edit.rule: edit.text}).in_force(), rule_limit():
             found = _attack(cast.protocol, variant, number)
@@ -109,7 +109,7 @@ def main() -> int:
     parser.add_argument("--mechanical", action="store_true", help="leave out our wrong answers")
     options, total = parser.parse_args(), Counter()
     for protocol in options.protocols:
-        every = options.every if PLANS[protocol].proof else options.large_every or options.every
+        every = options.every if descriptor(protocol).edits.proof else options.large_every or options.every
         made, counts, begun = list(mechanical(protocol)), Counter(), time.process_time()
         for edit in [*(() if options.mechanical else ours(protocol)), *(made[::every] if every else ())]:
             outcome, reason = outcome_of(edit)

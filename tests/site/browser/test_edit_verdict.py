@@ -1,8 +1,11 @@
 """An edited rule is green only where a search has put it to the test, and is blamed only for its own mistakes."""
 
+from dataclasses import replace
+
 import pytest
 
 from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.descriptor import Search, built_in
 from consensus_lab.site.browser import trial_plans
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import cast_named
@@ -39,7 +42,9 @@ def test_a_changed_line_that_never_runs_is_named():
     [({"timeouts": 0}, "Coordinator.give_up", "in no full search"), ({"steps": 3}, "Participant.vote", "So little")],
 )
 def test_a_search_without_the_rule_or_with_few_states_is_no_proof(monkeypatch, bound, rule, reason):
-    monkeypatch.setitem(trial_plans.PLANS, "two-phase-commit", trial_plans.Plan(100, proof=(("", bound),)))
+    usual = built_in()["two-phase-commit"]
+    plan = replace(usual.edits, events=100, random=("",), proof=(Search(bound),))
+    monkeypatch.setitem(built_in(), usual.name, replace(usual, edits=plan))
     monkeypatch.setattr(trial_plans, "_planned", trial_plans._planned.__wrapped__)
     found = verdict_on(edit(COMMITS, rule))
     assert found.ruling == "not falsified"
@@ -126,7 +131,7 @@ def test_a_decision_that_leaves_before_its_record_is_not_green():
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("protocol", [name for name, plan in trial_plans.PLANS.items() if plan.proof])
+@pytest.mark.parametrize("protocol", [name for name, each in built_in().items() if each.edits.proof])
 def test_the_green_edits_are_exactly_the_harmless_ones(protocol):
     green = (each for each in (*ours(protocol), *mechanical(protocol)) if verdict_on(each).ruling == "proved")
     assert {f"{each.rule}: {each.what}" for each in green} == set(HARMLESS.get(protocol, ()))

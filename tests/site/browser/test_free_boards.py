@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import speak
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.free.boards import FREE_BOARDS
+from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.saved_scenario import story
 from consensus_lab.site.browser.live_story import MOST_STEPS
 from consensus_lab.site.laboratory import sentences_in
@@ -74,7 +74,7 @@ def assert_link_and_file_repeat(reader: Reader) -> None:
 
 @pytest.mark.long
 @pytest.mark.sample(every=32)
-@pytest.mark.parametrize("name", [*FREE_BOARDS, *scenario_files()])
+@pytest.mark.parametrize("name", [*free_boards(), *scenario_files()])
 def test_whatever_the_page_offers_gives_a_run_that_a_link_and_a_file_repeat(name: str) -> None:
     reader = Reader(name)
     size = reader.told["settings"]["size"]
@@ -84,7 +84,7 @@ def test_whatever_the_page_offers_gives_a_run_that_a_link_and_a_file_repeat(name
     for wish in wishes:
         answer = ask("experiment", run=reader.told["run"], place=END, **wish)
         if "wrong" in answer:  # a story may end with a node that is down
-            assert name not in FREE_BOARDS, answer
+            assert name not in free_boards(), answer
             assert answer["wrong"].startswith(("That cannot be done", "That would change"))
         else:
             reader.told = answer

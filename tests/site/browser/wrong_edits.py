@@ -13,8 +13,9 @@ from functools import cache
 from typing import NamedTuple
 
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.site.browser.live_story import as_written
-from consensus_lab.site.browser.trial_plans import VARIANT, wrong_answers
+from consensus_lab.site.browser.trial_plans import wrong_answers
 
 COMPARED = {ast.Gt: ast.GtE, ast.Lt: ast.LtE, ast.Eq: ast.NotEq, ast.In: ast.NotIn, ast.Is: ast.IsNot}
 COMPARED |= {new: old for old, new in COMPARED.items()}
@@ -95,7 +96,8 @@ def ours(protocol: str) -> Iterator[Edit]:
         for story in stories_of(protocol) if all(map(inspect.isfunction, own)) else ():
             performance, rules = as_written(story)
             cast = performance.scenario.cast
-            fits = all(cast.parameters.get(word) == mutant.cast[word] for word in VARIANT if word in mutant.cast)
+            chosen = {*descriptor(protocol).rules} & {*mutant.cast}
+            fits = all(cast.parameters.get(word) == mutant.cast[word] for word in chosen)
             if fits and name in rules and any(isinstance(each, reference) for each in cast.processes.values()):
                 text = "\n".join(_typed(method, rules[name]) for method in own)
                 yield Edit(story, name, mutant.name, text, known_wrong=True)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.zookeeper.core.acl_text import read_acl
 from consensus_lab.zookeeper.shell.reading import words_of
 from consensus_lab.zookeeper.shell.usage import Given, Usage

@@ -1,0 +1,219 @@
+"""A protocol's descriptor: the file `protocol.toml` in its folder, which says all that its cast cannot say.
+
+It is data, so the protocols can be listed without importing one. Where it needs code, it has a reference such as
+``teaching:PLAYER``: a module in the same folder, or one of this package by its whole name, and a name in that module.
+Parameters of a cast are written as on the command line: ``servers=5, reads=lease``.
+"""
+
+import importlib
+import tomllib
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, is_dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import Any, get_args, get_origin
+
+from consensus_lab.kernel import Cast
+from consensus_lab.kernel.cast import SHIPPED, cast_words
+from consensus_lab.kernel.installed import PROTOCOLS, file_of, offered
+from consensus_lab.scenarios.did_you_mean import suggest
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_modules import load_module
+
+FILE = "protocol.toml"
+PACKAGE = Path(__file__).parents[1]
+Texts = tuple[str, ...]
+Bound = Mapping[str, int | str]
+"""Arguments of `check.explore`, such as ``{ crashes = 1, timeouts = 1 }``."""
+
+
+@dataclass(frozen=True)
+class FreeBoard:
+    """A cast without a script."""
+
+    title: str
+    cast: str = ""
+
+
+@dataclass(frozen=True)
+class Search:
+    """Every schedule of a cast within a bound. With `twice`, the first node gets a second request."""
+
+    bound: Bound
+    cast: str = ""
+    twice: bool = False
+
+
+@dataclass(frozen=True)
+class Edits:
+    """How a rule is tried that a reader has edited in the browser.
+
+    Give no `proof` if a browser cannot finish a search with the faults that the invariants are about, such as a change
+    of leader. An edit can then be refuted, but never proved.
+    """
+
+    events: int = 4_000  # of all random runs together
+    random: Texts = ("",)  # their casts
+    proof: tuple[Search, ...] = ()  # the searches that a green verdict needs
+    related: tuple[Search, ...] = ()  # small ones in other casts that share the rules
+    without: Texts = ()  # the figure's own cast is tried, too, without these parameters that keep its story short
+    invariants: Texts = ()  # references to those that the casts do not list: they are judged in stories, too
+    planned_invariants: Texts = ()  # these only in the casts above
+    planned_goals: Texts = ()  # and these are added to the `eventually` of those casts
+
+
+@dataclass(frozen=True)
+class Protocol:
+    """The keys of the file. Only `name` is required, and it is the name that the protocol's casts have."""
+
+    name: str
+    title: str = ""  # of its free board
+    chapter: str = ""  # the heading of its stories on the start page; several protocols may share one
+    order: int = 1_000  # its place among the protocols
+
+    # Stories are named without the protocol, unless they belong to another one.
+    key_stories: Texts = ()  # the few that a lecture needs
+    pairs: tuple[Texts, ...] = ()  # best seen side by side
+    keywords: str = ""  # by which a teacher may look for the protocol
+    topics: Mapping[str, Texts] = field(default_factory=dict)  # words that titles lack, and their stories, best first
+
+    cast: str = ""  # of its free board
+    boards: Mapping[str, FreeBoard] = field(default_factory=dict)  # further ones, which are opened as PROTOCOL:KEY
+    settings: Mapping[str, Texts] = field(default_factory=dict)  # the values of parameters that a menu offers
+    of_one_size: Texts = ()  # the parameters that do not fit another number of nodes
+    of_one_run: Texts = ()  # those by which a story stays short, or which an experiment has set
+    fixed_size: bool = False  # whether a further node would seem to show a fault of the protocol
+
+    # `typed` has, by an example, the pattern of a line that a viewer may type, and the message that it stands for. An
+    # empty table says that requests carry no value. Without any, the requests of the cast are the examples.
+    typed: Mapping[str, tuple[str, str]] | None = None
+    commands: Texts = ()  # examples for clients that take a language instead of patterns
+    read_command: str = ""  # a reference to the function that makes a request of such a line
+    requests: Mapping[str, Texts] = field(default_factory=dict)  # always offered, by role, by node, or to "any" node
+
+    player: str = ""  # a reference to its `Player` in `contrast`
+    rivals: Texts = ()  # protocols that solve the same problem
+    problems: Mapping[str, Texts] = field(default_factory=dict)  # references to kinds of problems, by chapter
+    history: tuple[str, str] | None = None  # a reference to a `Reading` of its clients' calls, and the model's name
+
+    rules: Texts = ("variant",)  # the parameters that choose its rules; the others only say who takes part
+    edits: Edits = Edits()
+    always_faulty: bool = False  # whether "Check every schedule" allows a crash and a timeout in any story
+    timer_per_node: bool = False  # whether that search needs a timeout for each node
+
+    when: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)  # other values for casts with "word=value"
+
+    folder: Path | None = None  # not a key: where the file is; None for a protocol that has none
+    package: str = ""  # not a key: the folder as a module; empty for a user's file
+
+    def story(self, name: str) -> str:
+        """The whole name of a story that the descriptor mentions."""
+        return name if "/" in name else f"{self.name}/{name}"
+
+    def code(self, reference: str) -> Any:
+        """The object that a reference names. Raises BadInput."""
+        place, _, name = reference.partition(":")
+        try:
+            if self.folder and not self.package and not place.startswith(SHIPPED):
+                return getattr(load_module(self.folder / f"{place}.py"), name)
+            whole = place if place.startswith(SHIPPED) else f"{self.package}.{place}"
+            return getattr(importlib.import_module(whole), name)
+        except Exception as error:  # a teacher's module may raise anything
+            raise BadInput(f"the {FILE} of {self.name} names {reference!r}, which cannot be loaded: {error}") from None
+
+    def fitting(self, words: tuple[tuple[str, str], ...]) -> "Protocol":
+        """The descriptor for a cast with these parameters."""
+        changes = (self.when.get("=".join(pair), {}) for pair in words)
+        values = {key: value for change in changes for key, value in change.items()}
+        return replace(self, **values) if values else self
+
+
+# -- finding ----------------------------------------------------------------------------------------------------------
+
+
+@cache
+def built_in() -> Mapping[str, Protocol]:
+    """The protocols of this package by name, in the order of the course."""
+    homes = {file: ".".join(file.parent.relative_to(PACKAGE).parts) for file in PACKAGE.glob(f"*/*/{FILE}")}
+    return {each.name: each for each in _in_order(read(file, SHIPPED + home) for file, home in homes.items())}
+
+
+def descriptors() -> list[Protocol]:
+    """With those of installed packages. One that cannot be read is left out, and refused when it is named."""
+    found = list(built_in().values())
+    for name in offered(PROTOCOLS).keys() - built_in().keys():
+        with suppress(BadInput):
+            found.append(descriptor(name))
+    return _in_order(iter(found))
+
+
+def _in_order(found: Iterator[Protocol]) -> list[Protocol]:
+    return sorted(found, key=lambda each: (each.order, each.name))
+
+
+def descriptor(name: str) -> Protocol:
+    """By the name of a protocol; an empty one if it has none. Raises BadInput for a file that is wrong."""
+    if name in built_in():  # first, because it takes a while to ask the installed packages
+        return built_in()[name]
+    place = offered(PROTOCOLS).get(name, "")
+    file = place and file_of(place)
+    if not file:
+        return Protocol(name)
+    return _beside(Path(file), name, place if Path(file).stem == "__init__" else place.rpartition(".")[0])
+
+
+def descriptor_of(cast: Cast) -> Protocol:
+    """The one that fits this cast. A user's file has its own, even if it names its protocol like one of ours."""
+    is_named = not cast.source or (cast.protocol not in built_in() and cast.protocol in offered(PROTOCOLS))
+    found = descriptor(cast.protocol) if is_named else _beside(Path(cast.source or ""), cast.protocol, "")
+    return found.fitting(cast_words(cast.parameters)) if found.when else found
+
+
+def _beside(module: Path, name: str, package: str) -> Protocol:
+    """Several protocols may share a folder, so the file counts only for the one that it names."""
+    file = module.with_name(FILE)
+    found = read(file, package, file.stat().st_mtime_ns) if file.is_file() else None
+    return found if found and found.name == name else Protocol(name, package=package)
+
+
+# -- reading ----------------------------------------------------------------------------------------------------------
+
+
+@cache
+def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
+    """Raises BadInput with the file and the key that is wrong."""
+    try:
+        found: Protocol = _checked(Protocol, tomllib.loads(read_text(file)), "")
+        when = {words: _values(Protocol, table, f"when.{words}.") for words, table in found.when.items()}
+    except ValueError as error:
+        raise BadInput(f"{file}: {error}") from None
+    return replace(found, when=when, folder=file.parent, package=package)
+
+
+def _values(kind: Any, table: Mapping[str, Any], path: str) -> dict[str, Any]:
+    known = {key: hint for key, hint in kind.__annotations__.items() if key not in ("folder", "package")}
+    if unknown := sorted(table.keys() - known.keys()):
+        raise ValueError(f"there is no key {path}{unknown[0]}; {suggest(unknown[0], tuple(known))}")
+    return {key: _checked(known[key], value, path + key) for key, value in table.items()}
+
+
+def _checked(kind: Any, value: Any, path: str) -> Any:
+    """A value of TOML as the type that its field has. Raises ValueError."""
+    if type(None) in get_args(kind):
+        kind = get_args(kind)[0]
+    shape, parts = get_origin(kind), get_args(kind)
+    if isinstance(kind, type) and is_dataclass(kind) and isinstance(value, dict):
+        first, path = next(iter(kind.__annotations__)), path and f"{path}."
+        if first not in value and not hasattr(kind, first):
+            raise ValueError(f"the key {path}{first} is missing")
+        return kind(**_values(kind, value, path))
+    if shape is Mapping and isinstance(value, dict):
+        return {key: _checked(parts[1], each, f"{path}.{key}") for key, each in value.items()}
+    if shape is tuple and isinstance(value, list) and (... in parts or len(parts) == len(value)):
+        return tuple(_checked(parts[0], each, path) for each in value)
+    if kind is Any or type(value) in (kind, *(() if shape in (tuple, Mapping) else parts)):
+        return value
+    plain = {str: "a text", int: "a whole number", bool: "true or false", int | str: "a whole number or a text"}
+    listed = "a list" if ... in parts else f"a list of {len(parts)}"
+    raise ValueError(f"{path} must be {listed if shape is tuple else plain.get(kind, 'a table')}, not {value!r:.40}")
