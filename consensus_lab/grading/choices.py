@@ -69,7 +69,10 @@ def _given_to_tests(lesson: Lesson, exercise: Exercise) -> Iterator[object]:
     finally:
         sys.path.remove(str(lesson.folder))
     for value in values:
-        yield from value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple) else [value]
+        if isinstance(value, Mapping):
+            yield from value.values()
+        else:
+            yield from value if isinstance(value, list | tuple) else [value]
 
 
 def _code_of(tests: ast.Module, group: str) -> tuple[list[ast.stmt], list[ast.expr]]:

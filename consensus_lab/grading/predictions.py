@@ -5,7 +5,6 @@ student will try again.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from inspect import unwrap
 
@@ -64,24 +63,6 @@ class Story:
     def without_its_end(self) -> Story:
         """A story whose end a student must predict."""
         return replace(self, ending="")
-
-
-@dataclass(frozen=True)
-class Wording:
-    """The words for the stories of one exercise."""
-
-    question: str  # empty if each story ends with its own
-    choices: Mapping[str, str]  # by the claim
-    stories: Mapping[str, tuple[str, str]]  # by the name: what happens, and what to think about after a wrong guess
-
-    def of(self, *stories: Story) -> dict[str, Story]:
-        """These stories with their words, by their names."""
-        return {story.name: self._worded(story) for story in stories}
-
-    def _worded(self, story: Story) -> Story:
-        summary, think = self.stories[story.name]
-        choices = tuple(self.choices[claim] for claim in story.claims)
-        return replace(story, told=summary, question=self.question, choices=choices, think=think)
 
 
 class Prediction:

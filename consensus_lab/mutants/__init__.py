@@ -1,25 +1,25 @@
 """Wrong answers: typical mistakes in each protocol, and the run that shows each of them.
 
 A wrong answer, or mutant, is a class of the protocol with one rule changed. The decorator `@wrong` above it says what
-is wrong, which claim refutes it, and in which story; `search` is a bound within which the model checker refutes it,
-too. The scripts of the stories stand above the classes that use them. No lesson may accept one of these classes as an
-answer.
+is wrong, which invariant refutes it, and in which story; `search` is a bound within which the model checker refutes it,
+too. Each protocol has a module with its classes, and beside it a text file with their stories, in the same order (see
+`story_files`). No lesson may accept one of these classes as an answer.
 """
 
 from __future__ import annotations
 
 import importlib
 import inspect
-import textwrap
+from collections import defaultdict
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
-from types import ModuleType
+from dataclasses import dataclass, field, replace
+from functools import cache
+from pathlib import Path
 from typing import Any, TypeVar
 
 from consensus_lab.kernel import Invariant, Links, Process
+from consensus_lab.mutants.story_files import UP_TO, file_of_wrong_answers, find_story, script_of
 from consensus_lab.scenarios.catalogue import protocol as package_of
-from consensus_lab.scenarios.catalogue import scenario_path
-from consensus_lab.scenarios.script import TextScript, read_script
 
 Kind = TypeVar("Kind", bound=type[Process])
 
@@ -33,7 +33,7 @@ class Search:
     begins; its steps are not counted. All invariants of the cast must hold in every state, unless one of these replaces
     this check:
 
-    - `claim`: this invariant must hold in every state. Text names one of the cast's own.
+    - `invariant`: this invariant must hold in every state. Text names one of the cast's own.
     - `quiescent`: this invariant must hold at the end, once all faults are repaired.
     - `at_rest`: this must be so whenever only timers can still change anything. It is written as in a scenario.
     - `reaches`: it must be possible to reach a state in which this is so.
@@ -43,7 +43,7 @@ class Search:
     steps: int
     bound: Mapping[str, Any] = field(default_factory=dict)
     cast: Mapping[str, Any] = field(default_factory=dict)
-    claim: Invariant | str | None = None
+    invariant: Invariant | str | None = None
     quiescent: Invariant | None = None
     at_rest: str = ""
     reaches: str = ""
@@ -72,9 +72,9 @@ class Mutant:
 
 @dataclass(frozen=True)
 class Equivalent:
-    """A class that violates no claim in the cast `parameters`, but violates one in the cast `killed_in`, as `script`
-    shows. `why` explains this. `links` are the links on which the script is played, if not the protocol's own. `steps`
-    is the length of the shortest run that refutes it in `killed_in`, where a search can find it.
+    """A class that violates no invariant in the cast `parameters`, but violates one in the cast `killed_in`, as
+    `script` shows. `why` explains this. `links` are the links on which the script is played, if not the protocol's own.
+    `steps` is the length of the shortest run that refutes it in `killed_in`, where a search can find it.
     """
 
     name: str
@@ -86,24 +86,30 @@ class Equivalent:
     steps: int | None = None
 
 
-_MUTANTS: list[Mutant] = []
-_EQUIVALENT: list[Equivalent] = []
+# The decorators note how to make each entry, by the module of its class. The stories are read when somebody asks for
+# the entries, so a scenario or a trace that names one class pays only for the import.
+_MUTANTS: defaultdict[str, list[Callable[[], Mutant]]] = defaultdict(list)
+_EQUIVALENT: defaultdict[str, list[Callable[[], Equivalent]]] = defaultdict(list)
 
 
-def wrong(
-    what: str, *, refutes: str, story: str, cast: Mapping[str, Any] | None = None, search: Search | None = None
-) -> Callable[[Kind], Kind]:
+def wrong(what: str, *, refutes: str, story: str, search: Search | None = None) -> Callable[[Kind], Kind]:
     """Add the class below to the wrong answers of its protocol. See `Mutant` for the arguments.
 
-    `story` is a script, or the name of a scenario of the course, such as "zab/normal", which brings its own cast.
+    `story` is a title in the protocol's text file, or the name of a scenario of the course, such as "zab/normal". Both
+    bring their cast. The `after` of the search is written as after ``include`` in that file, and is
+    replaced by its script. Without a title, as in "up to: crash n1", it means the beginning of `story`.
     """
 
+    def make(kind: type[Process]) -> Mutant:
+        file, searched = _story_file(kind), search
+        if search and search.after:
+            after = f"{story} {search.after}" if search.after.startswith(UP_TO) else search.after
+            searched = replace(search, after=script_of(file, after))
+        script, cast = script_of(file, story), find_story(file, story).cast.parameters
+        return Mutant(kind.__name__, kind, what, _rule(kind), _role(kind), script, refutes, cast, searched)
+
     def register(kind: Kind) -> Kind:
-        script, parameters = story, cast or {}
-        if "\n" not in story:
-            script, parameters = scenario(story), _course_scenario(story).cast.parameters
-        mutant = Mutant(kind.__name__, kind, what, _rule(kind), _role(kind), script, refutes, parameters, search)
-        _MUTANTS.append(mutant)
+        _MUTANTS[kind.__module__].append(lambda: make(kind))
         return kind
 
     return register
@@ -121,12 +127,40 @@ def equivalent(
 ) -> Callable[[Kind], Kind]:
     """Say that the class below breaks nothing in one cast, and why. See `Equivalent` for the arguments."""
 
-    def register(kind: Kind) -> Kind:
+    def make(kind: type[Process]) -> Equivalent:
         here, elsewhere = ({_role(kind): kind, **(parameters or {})} for parameters in (cast, killed_in))
-        _EQUIVALENT.append(Equivalent(name or kind.__name__, here, why, elsewhere, story, links, steps))
+        script = script_of(_story_file(kind), story)
+        return Equivalent(name or kind.__name__, here, why, elsewhere, script, links, steps)
+
+    def register(kind: Kind) -> Kind:
+        _EQUIVALENT[kind.__module__].append(lambda: make(kind))
         return kind
 
     return register
+
+
+@cache
+def bank(protocol: str) -> tuple[Mutant, ...]:
+    """The wrong answers to a protocol, such as two-phase-commit. Raises ModuleNotFoundError if it has none."""
+    return tuple(make() for make in _MUTANTS[_imported(protocol)])
+
+
+def equivalents(protocol: str) -> tuple[Equivalent, ...]:
+    """The classes that are as good as the protocol's own in one cast, and wrong in another."""
+    return tuple(make() for make in _EQUIVALENT[_imported(protocol)])
+
+
+def _imported(protocol: str) -> str:
+    """The name of the module with a protocol's wrong answers, after its decorators have run."""
+    return importlib.import_module(f"{__name__}.{protocol.replace('-', '_')}").__name__
+
+
+def _protocol(kind: type[Process]) -> str:
+    return kind.__mro__[1].__module__.split(".")[2].replace("_", "-")
+
+
+def _story_file(kind: type[Process]) -> Path:
+    return file_of_wrong_answers(_protocol(kind))
 
 
 def _rule(kind: type[Process]) -> str:
@@ -138,58 +172,5 @@ def _rule(kind: type[Process]) -> str:
 
 def _role(kind: type[Process]) -> str:
     """The parameter of the protocol's cast that takes this class: it is called like the role's own class."""
-    protocol = kind.__mro__[1].__module__.split(".")[2].replace("_", "-")
-    parameters = inspect.signature(package_of(protocol).cast).parameters
+    parameters = inspect.signature(package_of(_protocol(kind)).cast).parameters
     return next(base.__name__.lower() for base in kind.__mro__ if base.__name__.lower() in parameters)
-
-
-# -- scripts -----------------------------------------------------------------------------------------------------------
-
-
-def scenario(name: str) -> str:
-    """The script of a scenario of the course."""
-    return "\n".join(beat.text for beat in _course_scenario(name).beats)
-
-
-def _course_scenario(name: str) -> TextScript:
-    return read_script(scenario_path(name).read_text("utf-8"), name)
-
-
-def up_to(script: str, last: str) -> str:
-    """The beginning of a script, up to and including the first line that reads `last`."""
-    lines = textwrap.dedent(script).strip().splitlines()
-    return "\n".join(lines[: [line.strip() for line in lines].index(last) + 1])
-
-
-# -- finding them ------------------------------------------------------------------------------------------------------
-
-
-def bank(protocol: str) -> tuple[Mutant, ...]:
-    """The wrong answers to a protocol, such as two-phase-commit. Raises ModuleNotFoundError if it has none."""
-    found: tuple[Mutant, ...] = importlib.import_module(f"{__name__}.{protocol.replace('-', '_')}").MUTANTS
-    return found
-
-
-def mutants_in(*modules: ModuleType) -> tuple[Mutant, ...]:
-    """The wrong answers that these modules define."""
-    return tuple(mutant for mutant in _MUTANTS if mutant.kind.__module__ in {module.__name__ for module in modules})
-
-
-def equivalent_in(*modules: ModuleType) -> tuple[Equivalent, ...]:
-    """The classes that these modules list as equivalent to the reference."""
-    names = {module.__name__ for module in modules}
-    return tuple(
-        each for each in _EQUIVALENT if any(getattr(k, "__module__", "") in names for k in each.parameters.values())
-    )
-
-
-def names_in(*modules: ModuleType) -> Callable[[str], Any]:
-    """The `__getattr__` of a package: a scenario may name a class without its module, `mutants.paxos:ForgetPromise`."""
-
-    def find(name: str) -> Any:
-        for module in modules:
-            if name in vars(module):
-                return vars(module)[name]
-        raise AttributeError(f"no wrong answer is called {name!r}")
-
-    return find

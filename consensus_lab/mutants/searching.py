@@ -48,9 +48,9 @@ def ask(search: Search, searched: Exploration) -> Verdict:
         return searched.sometimes(_is_so(search.reaches))
     if search.at_rest:
         return searched.always(_at_rest(search.at_rest))
-    if isinstance(search.claim, str):
-        return searched.always(next(claim for claim in searched.cast.invariants if claim.name == search.claim))
-    return searched.always(*([search.claim] if search.claim else []))
+    if isinstance(search.invariant, str):
+        return searched.always(next(each for each in searched.cast.invariants if each.name == search.invariant))
+    return searched.always(*([search.invariant] if search.invariant else []))
 
 
 def _is_so(text: str) -> Predicate:

@@ -14,8 +14,8 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.protocols import two_phase_commit as promises
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.stories import schedule_games
-from consensus_lab.grading.stories.prediction_stories import TWO_PHASE_COMMIT
+from consensus_lab.grading.stories import TWO_PHASE_COMMIT
+from consensus_lab.grading.stories.schedule_games import TWO_PHASE_COMMIT as GAMES
 from consensus_lab.kernel import View, invariant
 from consensus_lab.protocols.commitment import termination as everyone_decides
 from consensus_lab.protocols.two_phase_commit import cast
@@ -372,6 +372,6 @@ class TestBlockingAdversary:
     """You choose each next step. How can you make two-phase commit fail?"""
 
     @points(2, rubric="adversary", seconds=120)
-    @pytest.mark.parametrize("game", schedule_games.TWO_PHASE_COMMIT, ids=lambda game: game.name)
+    @pytest.mark.parametrize("game", GAMES, ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
         played(exercise.BlockingAdversary(), game).award(record_property, 2)

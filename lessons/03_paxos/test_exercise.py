@@ -12,10 +12,9 @@ from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.protocols import paxos as promises
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.stories.prediction_stories import PAXOS_QUESTIONS
+from consensus_lab.grading.stories import PAXOS_QUESTIONS, TWO_OLD_VOTES_AND_A_NEW_ONE
 from consensus_lab.grading.stories.schedule_games import PAXOS
-from consensus_lab.grading.stories.vote_stories import TWO_OLD_VOTES_AND_A_NEW_ONE
-from consensus_lab.mutants.paxos.stories import ONE_VOTE_FOR_THE_FIRST
+from consensus_lab.mutants.paxos import ONE_VOTE_FOR_THE_FIRST
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.sim.conditions import ROUGH
 

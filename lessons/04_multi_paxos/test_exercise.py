@@ -16,20 +16,18 @@ from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.protocols import multi_paxos as promises
 from consensus_lab.grading.promises.protocols import multi_paxos_mixtures as mixtures
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.stories.prediction_stories import (
+from consensus_lab.grading.stories import (
+    A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,
+    A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT,
     LED_BY_S1,
     MULTI_PAXOS,
     RED_IS_PROPOSED,
     S2_TAKES_OVER,
     SLOTS_1_AND_3_ARE_CHOSEN,
-)
-from consensus_lab.grading.stories.schedule_games import multi_paxos_games
-from consensus_lab.grading.stories.vote_stories import (
-    A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,
-    A_VOTER_FOR_RED_HEARS_OF_THE_COMMIT,
     THE_NEXT_LEADER_HEARS_OF_BOTH,
 )
-from consensus_lab.mutants.multi_paxos.stories import RED_IN_S3_AND_BLUE_CHOSEN
+from consensus_lab.grading.stories.schedule_games import multi_paxos_games
+from consensus_lab.mutants.multi_paxos import RED_IN_S3_AND_BLUE_CHOSEN
 from consensus_lab.protocols.multi_paxos import cast
 from consensus_lab.sim.conditions import STORMY
 

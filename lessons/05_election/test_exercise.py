@@ -12,8 +12,8 @@ from consensus_lab.grading.exercise_checks import crash_at_every_point, script, 
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.protocols import election as promises
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.stories import THE_OLD_LEADER_FOLLOWS_ANOTHER
 from consensus_lab.grading.stories.schedule_games import election_games
-from consensus_lab.grading.stories.vote_stories import THE_OLD_LEADER_FOLLOWS_ANOTHER
 from consensus_lab.protocols.election import cast, everyone_agrees
 
 points = pytest.mark.points

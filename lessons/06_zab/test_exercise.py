@@ -14,7 +14,7 @@ from consensus_lab.grading.promises.backlog import works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.protocols import zab as promises
 from consensus_lab.grading.schedules import played
-from consensus_lab.grading.stories.prediction_stories import N1_COMES_BACK, ZAB
+from consensus_lab.grading.stories import N1_COMES_BACK, ZAB
 from consensus_lab.grading.stories.schedule_games import zab_games
 from consensus_lab.protocols.zab import cast
 

@@ -20,7 +20,7 @@ from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.numbers import CountsOnce
 from consensus_lab.grading.promises.zookeeper_parts import server_part, show_requests
 from consensus_lab.grading.recipe_checks import clients
-from consensus_lab.grading.stories.zookeeper_stories import ZNODES
+from consensus_lab.grading.stories import ZNODES
 from consensus_lab.zookeeper.core.acl_cache import ANYONE
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.data_node import DataNode

@@ -22,7 +22,7 @@ from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.waiting import MissesNoChange
 from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
-from consensus_lab.grading.stories.zookeeper_stories import WATCHED
+from consensus_lab.grading.stories import WATCHED
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.core.acl_cache import READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.watches import Mode

@@ -16,7 +16,7 @@ from consensus_lab.grading.promises.backlog import LONG, works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
-from consensus_lab.grading.stories.zookeeper_stories import SESSIONS
+from consensus_lab.grading.stories import SESSIONS
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider

@@ -15,7 +15,7 @@ from consensus_lab.grading.promises.judge import brief, keeps
 from consensus_lab.grading.promises.zookeeper_parts import show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_root
-from consensus_lab.grading.stories.zookeeper_stories import LOST_CALLS, ORDER
+from consensus_lab.grading.stories import LOST_CALLS, ORDER
 from consensus_lab.zookeeper.client.cnxn import ClientSession, WrongReply
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.errors import ConnectionLoss

@@ -19,7 +19,7 @@ from consensus_lab.grading.promises.recipes.old_reads import REQUEST_LOST, TROUB
 from consensus_lab.grading.promises.recipes.services import PublishesWhole, StaysRegistered
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_services
-from consensus_lab.grading.stories.zookeeper_stories import NUMBERS
+from consensus_lab.grading.stories import NUMBERS
 
 points = pytest.mark.points
 

@@ -17,7 +17,7 @@ from consensus_lab.grading.promises.recipes.locks import OneAtATime, SharesWithR
 from consensus_lab.grading.promises.recipes.waiting import WaitsUntilGone
 from consensus_lab.grading.recipe_checks import clients, every_schedule
 from consensus_lab.grading.servers.beside_kazoo import shares_lock
-from consensus_lab.grading.stories.zookeeper_stories import LOCKS
+from consensus_lab.grading.stories import LOCKS
 from consensus_lab.kernel.notation import render
 from consensus_lab.zookeeper.recipes.locks import write_alone
 from consensus_lab.zookeeper.simulation.messages import Write

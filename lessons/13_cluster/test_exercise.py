@@ -17,7 +17,7 @@ from consensus_lab.grading.promises.recipes.waiting import TellsWhoCameAndWent
 from consensus_lab.grading.promises.recipes.work import DoesEachCommand
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_election
-from consensus_lab.grading.stories.zookeeper_stories import MASTERS
+from consensus_lab.grading.stories import MASTERS
 
 points = pytest.mark.points
 

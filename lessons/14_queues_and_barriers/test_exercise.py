@@ -15,7 +15,7 @@ from consensus_lab.grading.promises.recipes.waiting import MeetsTheOthers, Waits
 from consensus_lab.grading.promises.recipes.work import LosesNoWork, TakesTheFirst
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_queue
-from consensus_lab.grading.stories.zookeeper_stories import BARRIERS
+from consensus_lab.grading.stories import BARRIERS
 
 points = pytest.mark.points
 

@@ -16,7 +16,7 @@ from consensus_lab.grading.promises.protocols import ensemble as promises
 from consensus_lab.grading.servers.apache import classes
 from consensus_lab.grading.servers.ensemble_talk import Talk
 from consensus_lab.grading.servers.real_ensemble import carried
-from consensus_lab.grading.stories.zookeeper_stories import QUORUMS
+from consensus_lab.grading.stories import QUORUMS
 from consensus_lab.protocols.zab import cast
 from consensus_lab.zookeeper.wire.errors import Code
 

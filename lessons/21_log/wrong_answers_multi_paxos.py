@@ -1,7 +1,7 @@
 """Known bugs of Multi-Paxos: the wrong answers of lesson 04 that concern the log, behind `Submit` and `Deliver`."""
 
 from consensus_lab.grading.projects import bug
-from consensus_lab.mutants.multi_paxos import leaders, replicas
+from consensus_lab.mutants import multi_paxos as wrong
 from consensus_lab.protocols.multi_paxos.messages import Promise
 from consensus_lab.protocols.replicated_log.multi_paxos import MultiPaxos
 
@@ -24,90 +24,90 @@ class ReadsOnlyItsOwnVotes(MultiPaxos):
 
 
 @bug("AimedFaults")
-class TakesTheLowestVote(leaders.TakesTheLowestVote, MultiPaxos):
+class TakesTheLowestVote(wrong.TakesTheLowestVote, MultiPaxos):
     """the new leader takes the command of the lowest vote reported, not of the highest"""
 
 
 @bug("AimedFaults")
-class TakesTheFirstVoteTold(leaders.TakesTheFirstVoteTold, MultiPaxos):
+class TakesTheFirstVoteTold(wrong.TakesTheFirstVoteTold, MultiPaxos):
     """the new leader takes the command of the vote that arrives first, such as its own"""
 
 
 @bug("AimedFaults")
-class ForgetsWhatItWasTold(leaders.ForgetsWhatItWasTold, MultiPaxos):
+class ForgetsWhatItWasTold(wrong.ForgetsWhatItWasTold, MultiPaxos):
     """the new leader fills every open slot with a no-op, even if its command is chosen"""
 
 
 @bug("AimedFaults")
-class ClosesTheGap(leaders.ClosesTheGap, MultiPaxos):
+class ClosesTheGap(wrong.ClosesTheGap, MultiPaxos):
     """the new leader moves commands down into an empty slot, instead of filling it with a no-op"""
 
 
 @bug("AimedFaults")
-class LeavesTheHole(leaders.LeavesTheHole, MultiPaxos):
+class LeavesTheHole(wrong.LeavesTheHole, MultiPaxos):
     """the new leader leaves a slot empty, so nothing after it is ever applied"""
 
 
 @bug("AimedFaults")
-class TrustsItsOwnLog(leaders.TrustsItsOwnLog, MultiPaxos):
+class TrustsItsOwnLog(wrong.TrustsItsOwnLog, MultiPaxos):
     """the new leader applies its own votes without a phase 2 in its own ballot"""
 
 
 @bug("AimedFaults")
-class LeadsOnAfterACrash(leaders.LeadsOnAfterACrash, MultiPaxos):
+class LeadsOnAfterACrash(wrong.LeadsOnAfterACrash, MultiPaxos):
     """a leader continues to lead after a crash, and uses a slot twice in one ballot"""
 
 
 @bug("Partitions")
-class CommitsWhatItProposes(leaders.CommitsWhatItProposes, MultiPaxos):
+class CommitsWhatItProposes(wrong.CommitsWhatItProposes, MultiPaxos):
     """the leader announces slots as committed before they are chosen"""
 
 
 @bug("Partitions")
-class CountsMessages(leaders.CountsMessages, MultiPaxos):
+class CountsMessages(wrong.CountsMessages, MultiPaxos):
     """a vote that arrives twice counts twice"""
 
 
 @bug("AimedFaults")
-class NeverRepeats(leaders.NeverRepeats, MultiPaxos):
+class NeverRepeats(wrong.NeverRepeats, MultiPaxos):
     """the leader never sends a proposal again that was lost"""
 
 
 @bug("Crashes")
-class VotesBeforeTheDisk(leaders.VotesBeforeTheDisk, MultiPaxos):
+class VotesBeforeTheDisk(wrong.VotesBeforeTheDisk, MultiPaxos):
     """the vote is sent before it is on disk"""
 
 
 @bug("AimedFaults")
-class TellsOnlyItsLastVote(leaders.TellsOnlyItsLastVote, MultiPaxos):
+class TellsOnlyItsLastVote(wrong.TellsOnlyItsLastVote, MultiPaxos):
     """the promise reports the vote in one slot, not those in all slots"""
 
 
 @bug("AimedFaults")
-class IgnoresBallots(replicas.IgnoresBallots, MultiPaxos):
+class IgnoresBallots(wrong.IgnoresBallots, MultiPaxos):
     """the replica applies its vote of an old ballot where another command was committed"""
 
 
 @bug("AimedFaults")
-class RunsAheadOfItsEntries(replicas.RunsAheadOfItsEntries, MultiPaxos):
+class RunsAheadOfItsEntries(wrong.RunsAheadOfItsEntries, MultiPaxos):
     """the replica takes a committed command that it does not have for a no-op"""
 
 
 @bug("Partitions")
-class TakesVotesForDecisions(replicas.TakesVotesForDecisions, MultiPaxos):
+class TakesVotesForDecisions(wrong.TakesVotesForDecisions, MultiPaxos):
     """the replica applies a command that it has voted for before the command is chosen"""
 
 
 @bug("AimedFaults")
-class AppliesWhatItHas(replicas.AppliesWhatItHas, MultiPaxos):
+class AppliesWhatItHas(wrong.AppliesWhatItHas, MultiPaxos):
     """the replica applies slot 2 in place of a missing slot 1"""
 
 
 @bug("AimedFaults")
-class SkipsTheHole(replicas.SkipsTheHole, MultiPaxos):
+class SkipsTheHole(wrong.SkipsTheHole, MultiPaxos):
     """the replica applies slot 2 and never slot 1"""
 
 
 @bug(unseen="no client can notice it: the next heartbeat or the repeated command delivers the rest")
-class AppliesOneAtATime(replicas.AppliesOneAtATime, MultiPaxos):
+class AppliesOneAtATime(wrong.AppliesOneAtATime, MultiPaxos):
     """the replica applies one command at a time, and forgets later ones that waited for it"""

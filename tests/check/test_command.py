@@ -13,10 +13,10 @@ from consensus_lab.check.engine import numpy_search, select_engine
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.engine.threads import Threads
 from consensus_lab.cli import check, main, progress_line
-from consensus_lab.mutants.two_phase_commit import coordinators, participants
+from consensus_lab.mutants import two_phase_commit as wrong_answers
 from tests.conftest import REPO
 
-COORDINATORS, PARTICIPANTS = Path(coordinators.__file__), Path(participants.__file__)
+WRONG_ANSWERS = Path(wrong_answers.__file__)
 
 
 def invoke(*arguments: str) -> Result:
@@ -34,7 +34,7 @@ def test_a_protocol_is_proved_within_a_bound() -> None:
 
 
 def test_a_class_of_ones_own_is_cast_in_its_role_and_its_counterexample_kept(traces: Path) -> None:
-    shown = invoke(f"{COORDINATORS}:CommitsAtTheFirstYes", "--cast", "participants=3", "--losses", "1")
+    shown = invoke(f"{WRONG_ANSWERS}:CommitsAtTheFirstYes", "--cast", "participants=3", "--losses", "1")
     assert shown.exit_code == 1
     assert shown.output.startswith("AC3 (commit only if all voted yes): refuted, coordinator decided Commit(T1)")
     assert "   1. coordinator is asked Begin(T1) by its client" in shown.output
@@ -110,7 +110,7 @@ def test_the_trail_does_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
 
 def searched(folder: Path, seed: str) -> str:
     """The trace that a process of its own leaves, hashing with this seed."""
-    target = f"{PARTICIPANTS}:TellsAPeerAndForgetsItself"
+    target = f"{WRONG_ANSWERS}:TellsAPeerAndForgetsItself"
     command = [
         sys.executable,
         "-m",
@@ -138,8 +138,8 @@ def searched(folder: Path, seed: str) -> str:
         (["two-phase-commit", "--cast", "participants"], "a cast's parameter is written NAME=VALUE"),
         (["two-phase-commit/commits", "--cast", "participants=3"], "has its own cast"),
         (["two-phase-commit", "--network", "set", "--losses", "1"], "losses and duplicates must be 0 on a set network"),
-        ([f"{PARTICIPANTS}:Nobody"], "has no class 'Nobody'"),
-        ([f"{PARTICIPANTS}:Prepared"], "Prepared cannot be run: it is not a Process"),
+        ([f"{WRONG_ANSWERS}:Nobody"], "has no class 'Nobody'"),
+        ([f"{WRONG_ANSWERS}:Prepared"], "Prepared cannot be run: it is not a Process"),
         (["two-phase-commit", "--crashes", "-1"], "-1 is not in the range"),
         (["two-phase-commit", "--order", "depth", "--steps", "3"], "--order depth does not go with --steps"),
         (["two-phase-commit", "--workers", "0"], "0 is not in the range"),

@@ -13,14 +13,14 @@ from consensus_lab.check.engine.depth_first import DepthFirst, RandomWalks
 from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.kernel import Cast, View
-from consensus_lab.mutants.two_phase_commit import MUTANTS
+from consensus_lab.mutants import bank
 from consensus_lab.protocols import multi_paxos, paxos, three_phase_commit, two_phase_commit, zab
 from tests.check.test_engines import SPACES
 from tests.check.toys import Endless, Raises, counters, fine, views
 
 pytestmark = pytest.mark.long
 
-ALONE = [mutant for mutant in MUTANTS if mutant.cast.get("variant") != "paxos-commit"]
+ALONE = [mutant for mutant in bank("two-phase-commit") if mutant.cast.get("variant") != "paxos-commit"]
 """With several coordinators ballots count up, and no search comes to an end."""
 SMALL = [name for name in SPACES if name != "TwoPhase, N=5"]
 
@@ -90,7 +90,7 @@ def test_a_distant_state_is_reached_with_few_states() -> None:
 
 
 def falls_in_walks(seed: int, walks: int = 200) -> str:
-    hasty = next(mutant for mutant in MUTANTS if mutant.name == "CommitsAtTheFirstYes")
+    hasty = next(mutant for mutant in bank("two-phase-commit") if mutant.name == "CommitsAtTheFirstYes")
     with pytest.raises(Falsified) as refused:
         of(hasty).walking(seed, walks).always()
     story = refused.value.verdict.story

@@ -16,7 +16,7 @@ from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.select_engine import Searching, run
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.kernel import Cast, Links
-from consensus_lab.mutants.two_phase_commit import MUTANTS
+from consensus_lab.mutants import bank
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit
 from tests.check.models import abd, paxos_tla, single_copy, two_phase
 from tests.check.models import paxos as paxos_of_stateright
@@ -127,7 +127,7 @@ LENGTHS = ("CommitsWithAMajority", "CountsMessagesInsteadOfVoters", "WritesLazil
 @pytest.mark.long
 @pytest.mark.parametrize("name", LENGTHS)
 def test_both_engines_falsify_by_a_trail_of_one_length(name: str) -> None:
-    mutant = next(mutant for mutant in MUTANTS if mutant.name == name)
+    mutant = next(mutant for mutant in bank("two-phase-commit") if mutant.name == name)
     lengths = set()
     for engine in BOTH:
         cast = two_phase_commit.cast(**mutant.cast, **{mutant.role: mutant.kind})

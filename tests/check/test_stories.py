@@ -10,8 +10,8 @@ from consensus_lab.check import Falsified, explore
 from consensus_lab.check.story import Disagreement, causal_order, play
 from consensus_lab.kernel import Links, View, invariant
 from consensus_lab.kernel.trace import read
-from consensus_lab.mutants import Mutant
-from consensus_lab.mutants.two_phase_commit import MUTANTS, AbortsAlone
+from consensus_lab.mutants import Mutant, bank
+from consensus_lab.mutants.two_phase_commit import AbortsAlone
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.protocols.two_phase_commit.messages import Begin, VoteRequest
 from consensus_lab.scenarios.replay import load_trace, replay
@@ -19,7 +19,7 @@ from consensus_lab.sim import Deliver, Submit, Sync
 from tests.sim.worlds import gossip
 
 BOUND = {"crashes": 1, "duplicates": 1}
-UNSAFE = [mutant for mutant in MUTANTS if mutant.search.bound == BOUND]
+UNSAFE = [mutant for mutant in bank("two-phase-commit") if mutant.search.bound == BOUND]
 
 
 def falsify(mutant: Mutant) -> Falsified:

@@ -23,7 +23,7 @@ from consensus_lab.check.engine.numpy_invariants import ClaimAnswers
 from consensus_lab.check.engine.numpy_states import Columns
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.threads import Threads
-from consensus_lab.mutants.two_phase_commit import MUTANTS
+from consensus_lab.mutants import bank
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit
 from tests.check.models import single_copy, two_phase
 from tests.check.models.registers import commute
@@ -94,7 +94,7 @@ def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name:
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["CommitsWithAMajority", "WritesLazily", "AbortsAfterACrash"])
 def test_several_workers_find_the_same_counterexample(name: str) -> None:
-    mutant = next(mutant for mutant in MUTANTS if mutant.name == name)
+    mutant = next(mutant for mutant in bank("two-phase-commit") if mutant.name == name)
     exploration = explore(two_phase_commit.cast(**mutant.cast, **{mutant.role: mutant.kind}), crashes=1)
     claim = Always(exploration.cast.invariants)
     shared = found(exploration, claim, 3)

@@ -7,7 +7,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 
-MUTANT = "acceptor=consensus_lab.mutants.paxos.acceptors:ForgetPromise"
+MUTANT = "acceptor=consensus_lab.mutants.paxos:ForgetPromise"
 WRONG = """
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 

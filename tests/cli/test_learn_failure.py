@@ -14,7 +14,7 @@ from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result
-from consensus_lab.grading.stories.zookeeper_stories import ZNODES
+from consensus_lab.grading.stories import ZNODES
 from consensus_lab.grading.workbook import open_workbook, start
 from consensus_lab.scenarios.user_files import BadInput
 

@@ -10,7 +10,7 @@ from consensus_lab.cli.learn_questions import FORWARD, Question
 from consensus_lab.cli.learn_session import LearnSession, react
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.stories.prediction_stories import ZAB
+from consensus_lab.grading.stories import ZAB
 from consensus_lab.grading.workbook import start
 
 pytestmark = pytest.mark.long

@@ -9,7 +9,7 @@ from consensus_lab.grading.choices import choices_in, for_the_handout, stories_o
 from consensus_lab.grading.findings import NotWritten, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson, lessons
 from consensus_lab.grading.predictions import Prediction, Story, foretold
-from consensus_lab.grading.stories.prediction_stories import TWO_PHASE_COMMIT
+from consensus_lab.grading.stories import TWO_PHASE_COMMIT
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.user_files import BadInput

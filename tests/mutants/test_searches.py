@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.check import Falsified, explore
-from consensus_lab.mutants import Equivalent, Mutant, bank, paxos
+from consensus_lab.mutants import Equivalent, Mutant, bank, equivalents
 from consensus_lab.mutants.searching import ask, exploration
 from consensus_lab.protocols.paxos import cast
 from tests.mutants.banks import protocols_with_bank
@@ -21,7 +21,7 @@ def bounds() -> list[tuple[str, Mutant]]:
     for name, mutant in SEARCHED:
         search = mutant.search
         parameters = {**mutant.cast, **search.cast}
-        asked = (search.claim, search.quiescent, search.at_rest, search.reaches, search.eventually)
+        asked = (search.invariant, search.quiescent, search.at_rest, search.reaches, search.eventually)
         key = (name, tuple(parameters.items()), tuple(search.bound.items()), asked, search.after)
         if key not in longest or longest[key][1].search.steps < search.steps:
             longest[key] = (name, mutant)
@@ -54,21 +54,21 @@ def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutan
 @pytest.mark.sample(every=3)
 @each(bounds())
 def test_the_reference_survives_the_same_search(protocol: str, mutant: Mutant):
-    """Claims about every state are searched as far as the longest run that refutes a wrong answer there."""
+    """Invariants of every state are searched as far as the longest run that refutes a wrong answer there."""
     steps = mutant.search.steps
     try:
         searched = exploration(protocol, mutant, reference=True, steps=steps)
         verdict = ask(mutant.search, searched)
-    except ValueError:  # a claim about the end cannot be judged in so many steps
+    except ValueError:  # an invariant of the end cannot be judged in so many steps
         verdict = ask(mutant.search, exploration(protocol, mutant, reference=True))
     assert verdict.proved
     assert verdict.story is None or len(verdict.story.trace) - len(searched.beginning.choices) == steps
 
 
-@pytest.mark.parametrize("equivalent", paxos.EQUIVALENT, ids=lambda equivalent: equivalent.name)
+@pytest.mark.parametrize("equivalent", equivalents("paxos"), ids=lambda equivalent: equivalent.name)
 def test_an_equivalent_class_is_refuted_in_the_other_cast_only(equivalent: Equivalent):
     here = explore(cast(**{"learners": 1, **equivalent.parameters}), timeouts=0, steps=13)
-    assert here.always(next(claim for claim in here.cast.invariants if claim.name == "Agreement")).proved
+    assert here.always(next(each for each in here.cast.invariants if each.name == "Agreement")).proved
     with pytest.raises(Falsified) as refused:
         explore(cast(**{"learners": 1, **equivalent.killed_in}), timeouts=0).always()
     assert len(refused.value.verdict.story.trace) == equivalent.steps

@@ -55,7 +55,7 @@ REASONS = (
     "protocols/*/d[ue]*.py",  # durability and deliveries
     "protocols/*/primary_order.py",
     "protocols/commitment.py",
-    "mutants/*/claims.py",
+    "mutants/*.py",
     "zookeeper/simulation/claims.py",
     "scenarios/claims.py",
     "scenarios/cost_limits.py",
@@ -152,7 +152,7 @@ def _of_rules(name: str) -> Iterator[Sentence]:
     planned = map(own.code, (*own.edits.planned_invariants, *own.edits.planned_goals))
     yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in planned)
     searches = [wrong.search for wrong in wrong_answers(name) if wrong.search]
-    further = [each for one in searches for each in (one.claim, one.quiescent) if isinstance(each, Invariant)]
+    further = [each for one in searches for each in (one.invariant, one.quiescent) if isinstance(each, Invariant)]
     yield from (Sentence(claim.sentence, f"{name}, {claim.name}") for claim in further)
     module = protocol(name)
     goals = {goal_text(goal): None for cast in _variants(name) for goal in cast.eventually}
@@ -357,6 +357,8 @@ def _reasons(of: str) -> Iterator[Sentence]:
     for place in REASONS:
         for path in sorted(path for path in PACKAGE.glob(place) if owner(path) == of):
             tree = ast.parse(path.read_text(encoding="utf-8"))
+            if path.parent.name == "mutants":  # only its invariants speak to the reader
+                tree.body = [node for node in tree.body if _is_invariant(node)]
             where = str(path.relative_to(PACKAGE))
             texts = (text for text in _finished(tree) if len(WORDS.findall(text)) > 1 and "\\" not in text)
             yield from (Sentence(text, where) for text in texts)
@@ -368,6 +370,10 @@ def _reasons(of: str) -> Iterator[Sentence]:
                     [ast.JoinedStr() | ast.Constant(), *_],
                 ):
                     yield from (Sentence(text, str(path.relative_to(PACKAGE))) for text in _finished(call.args[0]))
+
+
+def _is_invariant(node: ast.stmt) -> bool:
+    return any(ast.unparse(mark).startswith("invariant(") for mark in getattr(node, "decorator_list", ()))
 
 
 def _finished(node: ast.AST) -> Iterator[str]:

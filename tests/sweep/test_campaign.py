@@ -10,7 +10,7 @@ from consensus_lab.sweep.kinds import common_row
 
 pytestmark = pytest.mark.long
 
-MUTANT = "consensus_lab.mutants.three_phase_commit.coordinators:RemembersNothing"
+MUTANT = "consensus_lab.mutants.three_phase_commit:RemembersNothing"
 
 
 def campaigns(words: str, engine: Engine) -> tuple[Campaign, ParallelCampaign]:

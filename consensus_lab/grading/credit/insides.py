@@ -19,6 +19,7 @@ INSIDES = (
     "pytest", "_pytest", "pluggy", "hypothesis", "gc", "ctypes", "__main__", "sys.modules", "sys.argv", "signal",
     *(f"{GRADER}.{name}" for name in ("credit", "exercise_checks", "generated", "grade", "lessons", "pytest_plugin")),
     *(f"{GRADER}.{name}" for name in ("projects", "promises", "recipe_checks", "stories")),
+    "consensus_lab.mutants.story_files",  # it can read the ends of the lessons' stories
 )  # fmt: skip
 """Modules, and parts of them, that no answer needs."""
 ATTRIBUTES = frozenset(

@@ -1,4 +1,4 @@
-"""The games of the lessons' adversary exercises: which cast, within which bound, and which claim is to be broken.
+"""The games of the lessons' adversary exercises: which cast, within which bound, and which invariant is to be broken.
 
 How a game is won is searched for: see `schedules`. The later lessons play against wrong answers of their protocols, and
 begin where the search at the wrong answer's class begins.
@@ -13,8 +13,7 @@ from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.grading.schedules import Game
 from consensus_lab.kernel import Process, View, invariant
 from consensus_lab.mutants import bank
-from consensus_lab.mutants.paxos.acceptors import NoPromiseCheck
-from consensus_lab.mutants.paxos.proposers import OwnValue
+from consensus_lab.mutants.paxos import NoPromiseCheck, OwnValue
 from consensus_lab.mutants.searching import exploration
 from consensus_lab.mutants.two_phase_commit import CountsMessagesInsteadOfVoters
 from consensus_lab.protocols import commitment, paxos, two_phase_commit
@@ -32,7 +31,7 @@ def everyone_is_free(view: View) -> str | None:
 
 def nothing_of(process: Process) -> None:
     """Agreement of Paxos reads journals and decisions, but no process. With this information the search checks the
-    claim only when one of these has changed, which is several times as fast.
+    invariant only when one of these has changed, which is several times as fast.
     """
 
 
@@ -83,8 +82,8 @@ def zab_games() -> tuple[Game, ...]:
 
 
 def against(name: str, protocol: str, mutant: str) -> Game:
-    """Break the claim that refutes a wrong answer, within the bound of its search and from where that begins."""
+    """Break the invariant that refutes a wrong answer, within the bound of its search and from where that begins."""
     opponent = next(each for each in bank(protocol) if each.name == mutant)
     searched = exploration(protocol, opponent)
-    claim = next(claim for claim in searched.cast.invariants if claim.name == opponent.refutes)
-    return Game(name, searched, Always((claim,)))
+    broken = next(each for each in searched.cast.invariants if each.name == opponent.refutes)
+    return Game(name, searched, Always((broken,)))

@@ -116,7 +116,7 @@ def _mistakes(name: str, variant: Words) -> list[tuple[str, Known, Exhaustive | 
         known = scripts.setdefault((mutant.script, cast_words(mutant.cast)), Known(mutant.name, cast, script))
         if search and not (search.at_rest or search.reaches or search.eventually):
             cast = made({**mutant.cast, **search.cast})
-            cast = cast.claiming(search.claim) if isinstance(search.claim, Invariant) else cast
+            cast = cast.claiming(search.invariant) if isinstance(search.invariant, Invariant) else cast
             searched = Exhaustive(f"search {mutant.name}", cast, {**search.bound, "states": 5_000}, search.after or ())
             if search.quiescent:
                 searched = replace(searched, cast=replace(cast, eventually=(search.quiescent,)), at_the_end=True)

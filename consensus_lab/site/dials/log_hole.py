@@ -4,7 +4,7 @@ from typing import Any
 
 from consensus_lab.board.scenes import scene_of
 from consensus_lab.language.sentences import tr
-from consensus_lab.mutants.multi_paxos.leaders import ClosesTheGap, LeavesTheHole
+from consensus_lab.mutants.multi_paxos import ClosesTheGap, LeavesTheHole
 from consensus_lab.protocols import multi_paxos
 from consensus_lab.protocols.multi_paxos.board import board
 from consensus_lab.site.dials import Control, Dial, Shown

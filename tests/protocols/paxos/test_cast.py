@@ -49,7 +49,7 @@ def test_a_cast_is_described_by_its_changed_parameters_and_made_from_them():
         ("proposers", "1"),
         ("nack", "yes"),
         ("values", "x+y"),
-        ("acceptor", "consensus_lab.mutants.paxos.acceptors:NoPromiseCheck"),
+        ("acceptor", "consensus_lab.mutants.paxos:NoPromiseCheck"),
     )
     again = make_cast("paxos", words)
     assert (again.processes, again.requests) == (made.processes, made.requests)

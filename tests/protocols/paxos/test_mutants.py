@@ -4,9 +4,8 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import Refuted, script
 from consensus_lab.kernel import Cast
-from consensus_lab.mutants import Equivalent
+from consensus_lab.mutants import Equivalent, equivalents
 from consensus_lab.mutants.paxos import (
-    EQUIVALENT,
     FirstNotHighest,
     ForgetAccepted,
     ForgetPromise,
@@ -62,7 +61,7 @@ def test_one_of_sixty_storms_refutes_it_but_not_the_reference(kind: type, claim:
     assert fallen(cast(**parameters), caught) is None
 
 
-@pytest.mark.parametrize("equivalent", EQUIVALENT, ids=lambda equivalent: equivalent.name)
+@pytest.mark.parametrize("equivalent", equivalents("paxos"), ids=lambda equivalent: equivalent.name)
 @pytest.mark.usefixtures("traces")
 def test_an_equivalent_mutant_breaks_no_agreement_there_and_does_elsewhere(equivalent: Equivalent):
     assert {fallen(held_to("Agreement", **equivalent.parameters), seed) for seed in range(1, 31)} == {None}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.mutants.two_phase_commit.participants import AbortsAlone, CommitsAlone
+from consensus_lab.mutants.two_phase_commit import AbortsAlone, CommitsAlone
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.protocols.two_phase_commit.cooperative import CooperativeParticipant
 from consensus_lab.site.dials import Control, Dial

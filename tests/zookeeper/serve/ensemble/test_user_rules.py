@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import importlib
 import inspect
-import pkgutil
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -15,7 +14,7 @@ from consensus_lab import mutants
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.quorum import Majority
-from consensus_lab.mutants.election.leaders import StandsThoughItObserves, TakesAnyWelcome, VotesWithTheAcceptedEpoch
+from consensus_lab.mutants.election import StandsThoughItObserves, TakesAnyWelcome, VotesWithTheAcceptedEpoch
 from consensus_lab.protocols.election import peer as election
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Vote, Zxid
@@ -117,12 +116,13 @@ def test_of_two_classes_with_the_same_rule_the_later_counts():
 
 
 def wrong_answers() -> list[type]:
-    found = {}
-    for name in ("zab", "election"):
-        package = importlib.import_module(f"{mutants.__name__}.{name}")
-        for module in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
-            members = vars(importlib.import_module(module.name)).items()
-            found |= {key: kind for key, kind in members if inspect.isclass(kind) and kind.__module__ == module.name}
+    modules = [importlib.import_module(f"{mutants.__name__}.{name}") for name in ("zab", "election")]
+    found = {
+        key: kind
+        for module in modules
+        for key, kind in vars(module).items()
+        if inspect.isclass(kind) and kind.__module__ == module.__name__
+    }
     return [kind for kind in found.values() if issubclass(kind, Elector)]
 
 

@@ -1,0 +1,31 @@
+"""Wrong answers to the value with two copies: copies that should be consistent, and answer alone."""
+
+from __future__ import annotations
+
+from consensus_lab.kernel import Context
+from consensus_lab.mutants import Search, wrong
+from consensus_lab.protocols.copies.consistent import ConsistentCopy
+from consensus_lab.protocols.copies.copy import NOTHING
+from consensus_lab.protocols.copies.messages import Found, OtherOverdue, Read, Written
+
+
+@wrong(
+    "a copy answers although it cannot reach the other one",
+    refutes="LATEST",
+    story="read after a cut",
+    search=Search(5, {"timeouts": 2}),
+)
+class TakesSilenceForConsent(ConsistentCopy):
+    def refuse(self, overdue: OtherOverdue, ctx: Context) -> None:
+        self.answer(Written(self.writing) if self.writing else Found(self.version), ctx)
+
+
+@wrong(
+    "a read returns the value from before every write",
+    refutes="LATEST",
+    story="copies/both-agree",
+    search=Search(6),
+)
+class ReadsTheOldValue(ConsistentCopy):
+    def read(self, read: Read, ctx: Context) -> None:
+        ctx.decide(Found(NOTHING))

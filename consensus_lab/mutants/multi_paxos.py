@@ -1,0 +1,503 @@
+"""Wrong answers to Multi-Paxos.
+
+Most searches begin when s1 leads and its clients have sent requests. Those that need a second leader begin in the
+middle of their stories.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from consensus_lab.kernel import Address, Context, Recovered, View, invariant
+from consensus_lab.mutants import Search, wrong
+from consensus_lab.mutants.story_files import file_of_wrong_answers, script_of
+from consensus_lab.protocols.multi_paxos.client import Client
+from consensus_lab.protocols.multi_paxos.key_value import execute
+from consensus_lab.protocols.multi_paxos.lease import LeaseServer
+from consensus_lab.protocols.multi_paxos.ledger import chosen, servers
+from consensus_lab.protocols.multi_paxos.messages import (
+    NOOP,
+    Accept,
+    Accepted,
+    Command,
+    Commit,
+    HeartbeatDue,
+    Invoked,
+    Prepare,
+    Promise,
+    Reply,
+    Request,
+    Snapshot,
+    State,
+)
+from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer, Reading
+from consensus_lab.protocols.multi_paxos.server import HEARTBEAT, Server
+
+RED_IN_S3_AND_BLUE_CHOSEN = script_of(file_of_wrong_answers("multi-paxos"), "red in s3 and blue chosen")
+"""The tests of lesson 04 begin with it."""
+
+# -- invariants that the cast does not have, and that some wrong answers violate ---------------------------------------
+
+
+@invariant("Proposed", "a leader has proposed or learned a command for every slot before its next one")
+def no_slot_is_left_out(view: View) -> str | None:
+    for address, server in servers(view).items():
+        slots = range(server.applied + 1, server.next_slot) if server.state is State.LEADING else ()
+        left_out = [slot for slot in slots if slot not in server.proposals and slot not in server.decisions]
+        if left_out:
+            return f"{address} proposes nothing in slot {left_out[0]}, and continues with slot {server.next_slot}"
+    return None
+
+
+@invariant("Applied", "a server applies the next command as soon as it knows that it is chosen")
+def nothing_waits_for_nothing(view: View) -> str | None:
+    for address, server in servers(view).items():
+        if server.applied + 1 in server.decisions:
+            return f"{address} knows what is chosen in slot {server.applied + 1}, and has not applied it"
+    return None
+
+
+@invariant("Ahead", "no server has applied more slots than are chosen")
+def nobody_is_ahead(view: View) -> str | None:
+    last = max((proposal.slot for proposal in chosen(view)), default=0)
+    for address, server in servers(view).items():
+        if server.applied > last:
+            return f"{address} has applied {server.applied} slots, and {last} are chosen"
+    return None
+
+
+@invariant("Lease", "while a leader holds a lease, no quorum promises a later ballot")
+def nobody_else_may_lead(view: View) -> str | None:
+    up = {address: server for address, server in servers(view).items() if isinstance(server, LeaseServer)}
+    for holder, leader in up.items():
+        later = [address for address, server in up.items() if server.promised > leader.ballot]
+        if leader.state is State.LEADING and leader.holds_lease() and leader.quorum.reached(later):
+            return f"{holder} holds a lease, and {', '.join(later)} have promised a later ballot"
+    return None
+
+
+def another_stands(view: View) -> bool:
+    """another server than s1 asks for promises"""
+    return any(server.state is State.PREPARING for address, server in servers(view).items() if address != "s1")
+
+
+# -- a new leader takes over -------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the new leader takes the command of the lowest vote reported, not of the highest",
+    refutes="P2b",
+    story="red is in one log, and blue is chosen",
+    search=Search(6, {"timeouts": 1}, after="up to: resume s3"),
+)
+class TakesTheLowestVote(Server):
+    def choose_command(self, told: list[Accept]) -> Command:
+        return min(told, key=lambda vote: vote.ballot).command if told else NOOP
+
+
+@wrong(
+    "the new leader takes the command of the vote that arrives first, such as its own",
+    refutes="P2b",
+    story="red is in one log, and blue is chosen",
+    search=Search(6, {"timeouts": 1}, after="up to: resume s3"),
+)
+class TakesTheFirstVoteTold(Server):
+    def choose_command(self, told: list[Accept]) -> Command:
+        return told[0].command if told else NOOP
+
+
+@wrong(
+    "the new leader fills every open slot with a no-op, even if its command is chosen",
+    refutes="P2b",
+    story="red is in one log, and blue is chosen",
+    search=Search(6, {"timeouts": 1}, after="up to: resume s3"),
+)
+class ForgetsWhatItWasTold(Server):
+    def choose_command(self, told: list[Accept]) -> Command:
+        return NOOP
+
+
+@wrong(
+    "the new leader moves commands down into an empty slot, instead of filling it with a no-op",
+    refutes="P2b",
+    story="a hole below what is chosen",
+    search=Search(8, {"timeouts": 2}, after="up to: crash s1"),
+)
+class ClosesTheGap(Server):
+    def commands_begun(self, told: Mapping[int, list[Accept]]) -> list[Command]:
+        return [self.choose_command(told[slot]) for slot in sorted(told)]
+
+
+@wrong(
+    "the new leader leaves a slot empty, so nothing after it is ever applied",
+    refutes="expect",
+    story="a hole below what is chosen",
+    search=Search(6, {"timeouts": 2}, invariant=no_slot_is_left_out, after="up to: crash s1"),
+)
+class LeavesTheHole(Server):
+    def propose(self, command: Command, ctx: Context) -> None:
+        if command == NOOP:
+            self.next_slot += 1
+        else:
+            super().propose(command, ctx)
+
+
+@wrong(
+    "the new leader applies its own votes without a phase 2 in its own ballot",
+    refutes="Agreement",
+    story="red is in one log, and blue is chosen",
+    search=Search(6, {"timeouts": 1}, after="up to: resume s3"),
+)
+class TrustsItsOwnLog(Server):
+    def lead(self, ctx: Context) -> None:
+        self.decisions |= {slot: vote.command for slot, vote in self.votes.items()}
+        self.apply_decisions(ctx)
+        super().lead(ctx)
+
+
+@wrong(
+    "a leader continues to lead after a crash, and uses a slot twice in one ballot",
+    refutes="OneCommandPerBallot",
+    story="a leader is restarted",
+    search=Search(4, {"timeouts": 0, "crashes": 1, "copies": 2}, after="blue is asked for"),
+)
+class LeadsOnAfterACrash(Server):
+    def begin_again(self, recovered: Recovered, ctx: Context) -> None:
+        if self.promised.proposer == ctx.me:
+            self.state, self.ballot = State.LEADING, self.promised
+            self.beat(HeartbeatDue(), ctx)
+        else:
+            super().begin_again(recovered, ctx)
+
+
+# -- the leader commits ------------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the leader announces slots as committed before they are chosen",
+    refutes="Chosen",
+    story="one vote of five beside its own",
+    search=Search(6, {"timeouts": 1}, after="c1 asks for red"),
+)
+class CommitsWhatItProposes(Server):
+    def tell_committed(self, replicas: Iterable[Address], ctx: Context) -> None:
+        ctx.broadcast(replicas, Commit(self.ballot, self.next_slot - 1), eager=True)
+
+
+@wrong(
+    "a vote that arrives twice counts twice",
+    refutes="expect",
+    story="a vote arrives twice",
+    search=Search(6, {"timeouts": 1, "crashes": 1, "duplicates": 1}, after="c1 asks for red"),
+)
+class CountsMessages(Server):
+    def count_vote(self, accepted: Accepted, ctx: Context) -> None:
+        if accepted.ballot == self.ballot and accepted.slot in self.proposals:
+            if self.voters[accepted.slot]:
+                self.decide(accepted.slot, ctx)
+            else:
+                self.voters[accepted.slot] |= {ctx.sender}
+
+
+@wrong(
+    "the leader never sends a proposal again that was lost",
+    refutes="expect",
+    story="both proposals are lost",
+    search=Search(
+        12, {"timeouts": 2, "prune": another_stands}, reaches="s3.applied = 1", after="the proposals of red are lost"
+    ),
+)
+class NeverRepeats(Server):
+    def beat(self, due: HeartbeatDue, ctx: Context) -> None:
+        self.tell_committed(self.others(ctx), ctx)
+        ctx.set_timer(HeartbeatDue(), HEARTBEAT)
+
+
+# -- the acceptor votes and promises -----------------------------------------------------------------------------------
+
+
+@wrong(
+    "the vote is sent before it is on disk",
+    refutes="Chosen",
+    story="crash before the vote",
+    search=Search(6, {"timeouts": 1, "crashes": 1}, after="c1 asks for red"),
+)
+class VotesBeforeTheDisk(Server):
+    def accept(self, accept: Accept, ctx: Context) -> None:
+        if accept.ballot >= self.promised:
+            ctx.send(accept.ballot.proposer, Accepted(accept.ballot, accept.slot))
+            ctx.force(accept)
+            self.restore(accept)
+
+
+@wrong(
+    "the promise reports the vote in one slot, not those in all slots",
+    refutes="P2b",
+    story="three slots are chosen, and the leader is lost",
+    search=Search(6, {"timeouts": 1}, after="up to: heal all"),
+)
+class TellsOnlyItsLastVote(Server):
+    def promise_for(self, prepare: Prepare) -> Promise:
+        promise = super().promise_for(prepare)
+        return Promise(promise.ballot, promise.votes[-1:], promise.snapshot)
+
+
+@wrong(
+    "the promise leaves out the snapshot, so the slots in it look empty",
+    refutes="P2b",
+    story="only a snapshot is left",
+    search=Search(11, {"timeouts": 2}, after="blue is asked for after the snapshot"),
+)
+class WithholdsItsSnapshot(Server):
+    def promise_for(self, prepare: Prepare) -> Promise:
+        return Promise(prepare.ballot, self.votes_from(prepare.from_slot), None)
+
+
+# -- the leader answers reads by read index ----------------------------------------------------------------------------
+
+
+@wrong(
+    "a deposed leader answers reads from its old store",
+    refutes="Linearizable",
+    story="a deposed leader is asked",
+    search=Search(9, {"timeouts": 0}, after="s1 is deposed"),
+)
+class AnswersFromItsStore(ReadIndexServer):
+    def read(self, request: Request, ctx: Context) -> None:
+        self.answer_read(request, ctx.sender, ctx)
+
+
+@wrong(
+    "a new leader answers reads before it has applied what earlier leaders committed",
+    refutes="Linearizable",
+    story="a new leader is asked at once",
+    search=Search(7, {"timeouts": 1}, after="up to: submit c2 Call(Get(x))"),
+)
+class ForgetsEarlierLeaders(ReadIndexServer):
+    def read(self, request: Request, ctx: Context) -> None:
+        self.begin_round(ctx)
+        self.reads[request] = Reading(ctx.sender, self.round, self.applied)
+        self.answer_reads(ctx)
+
+
+@wrong(
+    "the leader answers reads by a confirmation of long ago",
+    refutes="Linearizable",
+    story="a deposed leader is asked",
+    search=Search(9, {"timeouts": 0}, after="s1 is deposed"),
+)
+class ReliesOnAnOldRound(ReadIndexServer):
+    def read(self, request: Request, ctx: Context) -> None:
+        if not self.round:
+            self.begin_round(ctx)
+        self.reads[request] = Reading(ctx.sender, self.round, max(self.applied, self.recovered))
+        self.answer_reads(ctx)
+
+
+# -- the leader answers reads by lease ---------------------------------------------------------------------------------
+
+
+@wrong(
+    "a server grants a lease, and still promises a ballot to another",
+    refutes="expect",
+    story="one server does not hear the leader",
+    search=Search(5, {"timeouts": 1, "crashes": 1}, invariant=nobody_else_may_lead, after="led by s1"),
+)
+class GrantsNothing(LeaseServer):
+    def grant(self, ctx: Context) -> None:
+        pass
+
+
+@wrong(
+    "a server forgets in a crash that it has granted a lease",
+    refutes="expect",
+    story="a grantor is restarted",
+    search=Search(7, {"timeouts": 1, "crashes": 1}, invariant=nobody_else_may_lead, after="led by s1"),
+)
+class ForgetsItsGrantInACrash(LeaseServer):
+    def begin_again(self, recovered: Recovered, ctx: Context) -> None:
+        Server.begin_again(self, recovered, ctx)
+
+
+# -- the replica learns ------------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the replica applies its vote of an old ballot where another command was committed",
+    refutes="Agreement",
+    story="cut off with a vote of its own",
+    search=Search(6, {"timeouts": 0}, after="s2 is asked for blue"),
+)
+class IgnoresBallots(Server):
+    def learn_own_votes(self, news: Commit | Accept, ctx: Context) -> None:
+        for slot in range(self.applied + 1, news.committed + 1):
+            if slot in self.votes:
+                self.decisions[slot] = self.votes[slot].command
+        self.apply_decisions(ctx)
+
+
+@wrong(
+    "the replica takes a committed command that it does not have for a no-op",
+    refutes="Prefix",
+    story="slot 1 never reaches s3",
+    search=Search(8, {"timeouts": 0}, after="red and blue are asked for"),
+)
+class RunsAheadOfItsEntries(Server):
+    def learn_own_votes(self, news: Commit | Accept, ctx: Context) -> None:
+        super().learn_own_votes(news, ctx)
+        for slot in range(self.applied + 1, news.committed + 1):
+            self.decisions.setdefault(slot, NOOP)
+        self.apply_decisions(ctx)
+
+
+@wrong(
+    "the replica applies a command that it has voted for before the command is chosen",
+    refutes="Chosen",
+    story="one vote of five beside its own",
+    search=Search(4, {"timeouts": 1, "crashes": 1}, after="c1 asks for red"),
+)
+class TakesVotesForDecisions(Server):
+    def learn_own_votes(self, news: Commit | Accept, ctx: Context) -> None:
+        for slot, vote in self.votes.items():
+            if slot > self.applied and vote.ballot == news.ballot:
+                self.decisions[slot] = vote.command
+        self.apply_decisions(ctx)
+
+
+# -- the replica applies -----------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the replica applies slot 2 in place of a missing slot 1",
+    refutes="Agreement",
+    story="slot 1 never reaches s3",
+    search=Search(9, {"timeouts": 0}, after="red and blue are asked for"),
+)
+class AppliesWhatItHas(Server):
+    def apply_decisions(self, ctx: Context) -> None:
+        for slot in sorted(self.decisions):
+            if slot > self.applied:
+                self.apply(self.decisions[slot], ctx)
+
+
+@wrong(
+    "the replica applies slot 2 and never slot 1",
+    refutes="Prefix",
+    story="slot 1 never reaches s3",
+    search=Search(9, {"timeouts": 0}, after="red and blue are asked for"),
+)
+class SkipsTheHole(Server):
+    def apply_decisions(self, ctx: Context) -> None:
+        for slot in sorted(self.decisions):
+            if slot > self.applied:
+                self.applied = slot - 1
+                self.apply(self.decisions[slot], ctx)
+
+
+@wrong(
+    "the replica applies one command at a time, and forgets later ones that waited for it",
+    refutes="expect",
+    story="slot 1 never reaches s3",
+    search=Search(12, {"timeouts": 0}, invariant=nothing_waits_for_nothing, after="red and blue are asked for"),
+)
+class AppliesOneAtATime(Server):
+    def apply_decisions(self, ctx: Context) -> None:
+        if self.applied + 1 in self.decisions:
+            self.apply(self.decisions[self.applied + 1], ctx)
+
+
+@wrong(
+    "a request that is in two slots is performed twice",
+    refutes="ExactlyOnce",
+    story="the same request in two slots",
+    search=Search(16, {"timeouts": 2}, after="up to: crash s1"),
+)
+class PerformsAgain(Server):
+    def perform(self, request: Request) -> Reply:
+        result = execute(self.store, request.operation)
+        self.client_table[request.client] = Reply(request.client, request.number, result, self.applied)
+        return self.client_table[request.client]
+
+
+@wrong(
+    "another client's request with the same number is taken for a repetition",
+    refutes="ExactlyOnce",
+    story="two clients add",
+    search=Search(12, {"timeouts": 0}, after="c1 and c2 add"),
+)
+class OneNumberForAllClients(Server):
+    def perform(self, request: Request) -> Reply:
+        if any(last.number >= request.number for last in self.client_table.values()):
+            return next(last for last in self.client_table.values() if last.number >= request.number)
+        return super().perform(request)
+
+
+@wrong(
+    "the client table has no result, so a repeated request gets an empty answer",
+    refutes="ExactlyOnce",
+    story="the answer is lost",
+    search=Search(7, {"timeouts": 1, "crashes": 1}, after="c1 adds"),
+)
+class KeepsNoResult(Server):
+    def perform(self, request: Request) -> Reply:
+        if self.is_done(request):
+            return self.client_table[request.client]
+        reply = super().perform(request)
+        self.client_table[request.client] = Reply(request.client, request.number, None, self.applied)
+        return reply
+
+
+# -- the replica makes a snapshot --------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the snapshot lacks the client table, so old requests can be performed again",
+    refutes="State",
+    story="all are restarted with a snapshot",
+    search=Search(7, {"timeouts": 1, "crashes": 1}, after="c1 adds"),
+)
+class LeavesTheTableOut(Server):
+    def make_snapshot(self) -> Snapshot:
+        return Snapshot(self.applied, tuple(sorted(self.store.items())), ())
+
+
+@wrong(
+    "the snapshot lacks the store",
+    refutes="State",
+    story="all are restarted with a snapshot",
+    search=Search(7, {"timeouts": 1, "crashes": 1}, after="c1 adds"),
+)
+class LeavesTheStoreOut(Server):
+    def make_snapshot(self) -> Snapshot:
+        return Snapshot(self.applied, (), super().make_snapshot().replies)
+
+
+@wrong(
+    "the snapshot claims one slot more than it contains",
+    refutes="expect",
+    story="all are restarted with a snapshot",
+    search=Search(9, {"timeouts": 1, "crashes": 1}, invariant=nobody_is_ahead, after="c1 adds"),
+)
+class NamesTheNextSlot(Server):
+    def make_snapshot(self) -> Snapshot:
+        made = super().make_snapshot()
+        return Snapshot(made.slot + 1, made.store, made.replies)
+
+
+# -- the client numbers its requests -----------------------------------------------------------------------------------
+
+
+@wrong(
+    "after a crash the client gives a new request an old number",
+    refutes="Linearizable",
+    story="a client is restarted",
+    search=Search(2, {"timeouts": 0}, after="up to: submit c1 Call(Put(key=x, value=blue))"),
+)
+class ForgetsItsNumbers(Client):
+    def invoke(self, ctx: Context) -> None:
+        operation, *later = self.calls
+        self.calls = tuple(later)
+        self.request = Request(ctx.me, self.number + 1, operation)
+        self.restore(self.request)
+        ctx.decide(Invoked(self.request))
+        self.ask(ctx)

@@ -1,0 +1,333 @@
+"""Wrong answers to three-phase commit.
+
+The searches assume the world that the protocol was made for: a timer fires only when nothing else can happen, so that
+silence means a crash (Skeen, 1981). In any other world the reference itself fails.
+"""
+
+from __future__ import annotations
+
+from consensus_lab.kernel import Context, Recovered, View, invariant
+from consensus_lab.mutants import Search, wrong
+from consensus_lab.protocols.three_phase_commit.coordinator import PREACKS_WITHIN, Coordinator
+from consensus_lab.protocols.three_phase_commit.messages import (
+    Abort,
+    CanCommit,
+    Commit,
+    CommitOverdue,
+    DecisionRequest,
+    PreAck,
+    PreAcksOverdue,
+    PreCommit,
+    PreCommitOverdue,
+    Prepared,
+    State,
+    VotesOverdue,
+)
+from consensus_lab.protocols.three_phase_commit.participant import COMMIT_WITHIN, PRECOMMIT_WITHIN, Participant
+from consensus_lab.protocols.three_phase_commit.termination import TerminatingParticipant
+
+# -- invariants that the cast does not have, and that some wrong answers violate ---------------------------------------
+
+
+@invariant("Acknowledged", "a participant that the coordinator knows to be prepared has that on disk")
+def acknowledged_is_written(view: View) -> str | None:
+    coordinator = view.processes.get("coordinator")
+    known = sorted(coordinator.prepared) if isinstance(coordinator, Coordinator) else ()
+    lazy = (address for address in known if not any(isinstance(record, Prepared) for record in view.journal(address)))
+    return next((f"{address} has acknowledged PreCommit, and its disk does not have it" for address in lazy), None)
+
+
+# -- the coordinator prepares ------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the coordinator commits while some participants are uncertain, as in two-phase commit",
+    refutes="NB",
+    story="only one has PreCommit",
+    search=Search(8, {"timers": "late", "crashes": 1}),
+)
+class CommitsInTwoPhases(Coordinator):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        ctx.force(PreCommit(tx))
+        ctx.broadcast(self.participants, PreCommit(tx))
+        self.conclude(Commit(tx), ctx)
+
+
+@wrong(
+    "the coordinator sends PreCommit before it is on disk",
+    refutes="expect",
+    story="power fails before PreCommit is written",
+    search=Search(17, {"timers": "late", "crashes": 2}),
+)
+class TellsBeforeItWrites(Coordinator):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        ctx.broadcast(self.participants, PreCommit(tx))
+        super().prepare(tx, ctx)
+
+
+@wrong(
+    "the coordinator keeps PreCommit in memory only",
+    refutes="AC1",
+    story="the coordinator forgets",
+    search=Search(17, {"timers": "late", "crashes": 2}),
+)
+class RemembersNothing(Coordinator):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        ctx.cancel_timer(VotesOverdue(tx))
+        ctx.broadcast(self.participants, PreCommit(tx))
+        ctx.set_timer(PreAcksOverdue(tx), PREACKS_WITHIN)
+        self.restore(PreCommit(tx))
+
+
+@wrong(
+    "the coordinator waits for every acknowledgement, and one that is lost blocks it for ever",
+    refutes="expect",
+    story="a PreAck is lost",
+    search=Search(14, {"timers": "late", "crashes": 1, "recover": False}, eventually=True),
+)
+class WaitsForEverForAcknowledgements(Coordinator):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        super().prepare(tx, ctx)
+        ctx.cancel_timer(PreAcksOverdue(tx))
+
+
+# -- the coordinator counts acknowledgements ---------------------------------------------------------------------------
+
+
+@wrong(
+    "the coordinator commits at the first acknowledgement",
+    refutes="NB",
+    story="only one has PreCommit",
+    search=Search(12, {"timers": "late", "crashes": 1}),
+)
+class CommitsAtTheFirstPreAck(Coordinator):
+    def count_preack(self, preack: PreAck, ctx: Context) -> None:
+        self.conclude(Commit(preack.tx), ctx)
+
+
+# -- the coordinator misses an acknowledgement -------------------------------------------------------------------------
+
+
+@wrong(
+    "the coordinator aborts although a prepared participant may commit without it",
+    refutes="AC1",
+    story="a PreAck is missing, and the coordinator is lost",
+    search=Search(16, {"timers": "late", "crashes": 1}),
+)
+class AbortsAsTheCourseDoes(Coordinator):
+    def proceed(self, overdue: PreAcksOverdue, ctx: Context) -> None:
+        self.conclude(Abort(overdue.tx), ctx)
+
+
+@wrong(
+    "the coordinator asks for votes again after it has sent PreCommit",
+    refutes="expect",
+    story="a PreAck is lost",
+    search=Search(18, {"timers": "late", "crashes": 1}),
+)
+class AsksForVotesAgain(Coordinator):
+    def proceed(self, overdue: PreAcksOverdue, ctx: Context) -> None:
+        ctx.broadcast(self.participants, CanCommit(overdue.tx))
+        ctx.set_timer(VotesOverdue(overdue.tx), PREACKS_WITHIN)
+        self.state = State.WAIT
+
+
+@wrong(
+    "the coordinator sends PreCommit again and again to a participant that may never be back",
+    refutes="expect",
+    story="a participant is lost",
+    search=Search(14, {"timers": "late", "crashes": 1, "recover": False}, eventually=True),
+)
+class PreparesAgainForEver(Coordinator):
+    def proceed(self, overdue: PreAcksOverdue, ctx: Context) -> None:
+        ctx.broadcast(self.participants - self.prepared, PreCommit(overdue.tx))
+        ctx.set_timer(overdue, PREACKS_WITHIN)
+
+
+# -- a participant decides alone ---------------------------------------------------------------------------------------
+
+
+@wrong(
+    "an uncertain participant commits, although another may have voted no",
+    refutes="AC3",
+    story="uncertain and alone",
+    search=Search(7, {"timers": "late", "crashes": 1}),
+)
+class CommitsUncertain(Participant):
+    def abort_alone(self, overdue: PreCommitOverdue, ctx: Context) -> None:
+        self.conclude(Commit(overdue.tx), ctx)
+
+
+@wrong(
+    "an uncertain participant waits for the coordinator, as in two-phase commit",
+    refutes="expect",
+    story="uncertain and alone",
+    search=Search(8, {"timers": "late", "crashes": 1, "recover": False}, eventually=True),
+)
+class WaitsUncertain(Participant):
+    def abort_alone(self, overdue: PreCommitOverdue, ctx: Context) -> None:
+        ctx.send(self.coordinator, DecisionRequest(overdue.tx))
+        ctx.set_timer(overdue, PRECOMMIT_WITHIN)
+
+
+@wrong(
+    "the participant's abort is not on disk, so a crash undoes it",
+    refutes="AC1",
+    story="p1 gives up and crashes",
+    search=Search(12, {"timers": "late"}, after="up to: recover p1"),
+)
+class AbortsAndWritesNothing(Participant):
+    def abort_alone(self, overdue: PreCommitOverdue, ctx: Context) -> None:
+        ctx.decide(Abort(overdue.tx))
+        self.restore(Abort(overdue.tx))
+
+
+@wrong(
+    "a prepared participant aborts, and others in the same state commit",
+    refutes="expect",
+    story="prepared and alone",
+    search=Search(16, {"timers": "late", "crashes": 1}),
+)
+class AbortsPrepared(Participant):
+    def commit_alone(self, overdue: CommitOverdue, ctx: Context) -> None:
+        self.conclude(Abort(overdue.tx), ctx)
+
+
+# -- a participant prepares --------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the acknowledgement is sent before the prepared state is on disk",
+    refutes="expect",
+    story="p1 executes and crashes",
+    search=Search(10, {"timers": "late"}, invariant=acknowledged_is_written),
+)
+class AcknowledgesBeforeItWrites(Participant):
+    def prepare(self, precommit: PreCommit, ctx: Context) -> None:
+        ctx.cancel_timer(PreCommitOverdue(precommit.tx))
+        ctx.reply(PreAck(precommit.tx))
+        self.execute(precommit.tx, ctx)
+        ctx.set_timer(CommitOverdue(precommit.tx), COMMIT_WITHIN)
+
+
+@wrong(
+    "the prepared state is written without a force, so the acknowledgement does not wait for it",
+    refutes="expect",
+    story="p1 executes and crashes",
+    search=Search(10, {"timers": "late"}, invariant=acknowledged_is_written),
+)
+class ExecutesLazily(Participant):
+    def execute(self, tx: str, ctx: Context) -> None:
+        prepared = Prepared(tx, undo=self.value, redo=tx)
+        ctx.append(prepared)
+        self.restore(prepared)
+
+
+# -- a participant recovers --------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "after a crash a participant decides by itself, although the others went on without it",
+    refutes="AC1",
+    story="away while others committed",
+    search=Search(12, {"timers": "late", "crashes": 1}),
+)
+class DecidesAsIfItHadNeverBeenAway(Participant):
+    def doubt(self, recovered: Recovered, ctx: Context) -> None:
+        self.conclude(Commit(self.tx) if self.state is State.PRECOMMIT else Abort(self.tx), ctx)
+
+
+@wrong(
+    "after a crash a prepared participant commits, although the others may have aborted",
+    refutes="AC1",
+    story="away while others aborted",
+    search=Search(12, {"timers": "late", "crashes": 1}),
+)
+class CommitsWhatItHadPrepared(Participant):
+    def doubt(self, recovered: Recovered, ctx: Context) -> None:
+        if self.state is State.PRECOMMIT:
+            self.conclude(Commit(self.tx), ctx)
+        else:
+            super().doubt(recovered, ctx)
+
+
+@wrong(
+    "after a crash an uncertain participant aborts, although the others may have committed",
+    refutes="AC1",
+    story="away while others committed",
+    search=Search(16, {"timers": "late", "crashes": 1}),
+)
+class AbortsWhatItHadPromised(Participant):
+    def doubt(self, recovered: Recovered, ctx: Context) -> None:
+        if self.state is State.READY:
+            self.conclude(Abort(self.tx), ctx)
+        else:
+            super().doubt(recovered, ctx)
+
+
+@wrong(
+    "a participant asks for the decision only once, and the question may be lost",
+    refutes="expect",
+    story="the first question is lost",
+    search=Search(6, {"timers": "late"}, reaches="p1 decided Commit(T1)", after="up to: drop p1 -> p2 DecisionRequest"),
+)
+class AsksOnce(Participant):
+    def doubt(self, recovered: Recovered, ctx: Context) -> None:
+        self.state = State.RECOVERING
+        ctx.broadcast(self.peers | {self.coordinator}, DecisionRequest(self.tx))
+
+
+# -- the backup ends the transaction -----------------------------------------------------------------------------------
+
+
+@wrong(
+    "the backup commits before it has prepared the participants that are uncertain",
+    refutes="NB",
+    story="the backup is lost between its rounds",
+    search=Search(5, {"timers": "late"}, after="only p2 heard up to: fire p1 PreCommitOverdue"),
+)
+class CommitsAfterOneRound(TerminatingParticipant):
+    def terminate(self, ctx: Context) -> None:
+        if State.PRECOMMIT in (self.state, *self.reports.values()):
+            self.conclude(Commit(self.tx), ctx)
+        else:
+            self.conclude(Abort(self.tx), ctx)
+
+
+@wrong(
+    "the backup aborts if one participant is uncertain, although another may have committed",
+    refutes="expect",
+    story="one is prepared, and one uncertain",
+    search=Search(25, {"timers": "late", "crashes": 1, "recover": False, "losses": 1}, invariant="AC1"),
+)
+class AbortsWhenAnyoneIsUncertain(TerminatingParticipant):
+    def terminate(self, ctx: Context) -> None:
+        if State.READY in (self.state, *self.reports.values()):
+            self.conclude(Abort(self.tx), ctx)
+        else:
+            self.spread(ctx)
+
+
+@wrong(
+    "the backup counts the states of the others, but not its own",
+    refutes="expect",
+    story="only the backup heard",
+    search=Search(21, {"timers": "late", "crashes": 2, "recover": False}),
+)
+class ForgetsItself(TerminatingParticipant):
+    def terminate(self, ctx: Context) -> None:
+        if State.PRECOMMIT in self.reports.values():
+            self.spread(ctx)
+        else:
+            self.conclude(Abort(self.tx), ctx)
+
+
+@wrong(
+    "the backup commits although no participant knows whether all have voted yes",
+    refutes="AC3",
+    story="nobody heard",
+    search=Search(9, {"timers": "late", "crashes": 2, "recover": False}),
+)
+class CommitsWhateverItHears(TerminatingParticipant):
+    def terminate(self, ctx: Context) -> None:
+        self.spread(ctx)

@@ -1,0 +1,405 @@
+"""Wrong answers to two-phase commit.
+
+Some violate an invariant that the cast does not have: a participant in doubt holds its lock, an abort restores the old
+value, and no participant waits for ever after the faults are repaired.
+"""
+
+from __future__ import annotations
+
+from consensus_lab.kernel import Context, Recovered, View, invariant
+from consensus_lab.mutants import Search, wrong
+from consensus_lab.protocols.paxos.messages import Promise
+from consensus_lab.protocols.two_phase_commit.cooperative import CooperativeParticipant
+from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
+from consensus_lab.protocols.two_phase_commit.messages import (
+    Abort,
+    Begin,
+    Commit,
+    DecisionOverdue,
+    DecisionRequest,
+    Prepared,
+    State,
+    VoteRequest,
+    VotesOverdue,
+    Yes,
+)
+from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN, Participant
+from consensus_lab.protocols.two_phase_commit.paxos_commit import PaxosCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitCoordinator
+
+# -- invariants that the cast does not have, and that some wrong answers violate ---------------------------------------
+
+
+DECIDED = (State.COMMIT, State.ABORT)
+
+
+def participants_in(view: View) -> dict[str, Participant]:
+    return {address: p for address, p in view.processes.items() if isinstance(p, Participant)}
+
+
+@invariant("LOCKED", "a participant in doubt keeps its resource locked")
+def locked(view: View) -> str | None:
+    free = (address for address, p in participants_in(view).items() if p.state is State.READY and p.lock is None)
+    return next((f"{address} has voted yes, and its resource is not locked" for address in free), None)
+
+
+@invariant("UNDONE", "an abort restores the value from before the transaction")
+def undone(view: View) -> str | None:  # for three-phase commit, too
+    changed = (a for a, p in view.processes.items() if getattr(p, "value", "old") != "old" and p.state.name == "ABORT")
+    return next((f"{address} has aborted and lacks the old value" for address in changed), None)
+
+
+@invariant("AC5", "when all nodes are up, every participant decides, and the coordinator hears of it")
+def everyone_decides(view: View) -> str | None:
+    if len(view.processes) < len(view.cast.addresses):
+        return None
+    waiting = [address for address, p in participants_in(view).items() if p.state not in DECIDED]
+    waiting += ["coordinator"] if view.processes["coordinator"].state in (State.WAIT, *DECIDED) else []
+    return f"{waiting[0]} stays {view.processes[waiting[0]].state.name}" if waiting else None
+
+
+# -- the coordinator counts votes --------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the coordinator commits at the first yes",
+    refutes="AC3",
+    story="one does not answer",
+    search=Search(5, {"crashes": 1, "duplicates": 1}),
+)
+class CommitsAtTheFirstYes(Coordinator):
+    def count_vote(self, yes: Yes, ctx: Context) -> None:
+        self.conclude(Commit(yes.tx), ctx)
+
+
+@wrong(
+    "the coordinator commits as soon as a majority has voted yes",
+    refutes="AC3",
+    story="one does not answer",
+    search=Search(8, {"crashes": 1, "duplicates": 1}),
+)
+class CommitsWithAMajority(Coordinator):
+    def count_vote(self, yes: Yes, ctx: Context) -> None:
+        self.votes |= {ctx.sender}
+        if 2 * len(self.votes) > len(self.participants):
+            self.conclude(Commit(yes.tx), ctx)
+
+
+@wrong(
+    "a yes that arrives twice counts twice",
+    refutes="AC3",
+    story="a vote arrives twice",
+    search=Search(7, {"crashes": 1, "duplicates": 1}),
+)
+class CountsMessagesInsteadOfVoters(Coordinator):
+    tally: int = 0
+
+    def count_vote(self, yes: Yes, ctx: Context) -> None:
+        self.tally += 1
+        if self.tally == len(self.participants):
+            self.conclude(Commit(yes.tx), ctx)
+
+
+@wrong(
+    "the coordinator does nothing after the last yes",
+    refutes="AC4",
+    story="all say yes",
+    search=Search(7, {"crashes": 1, "duplicates": 1}),
+)
+class CountsAndForgetsToCommit(Coordinator):
+    def count_vote(self, yes: Yes, ctx: Context) -> None:
+        self.votes |= {ctx.sender}
+
+
+@wrong(
+    "participants hear of a commit that is not on the coordinator's disk yet",
+    refutes="expect",
+    story="crash before the commit point",
+    search=Search(18, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class TellsBeforeTheCommitPoint(Coordinator):
+    def count_vote(self, yes: Yes, ctx: Context) -> None:
+        self.votes |= {ctx.sender}
+        if self.votes == self.participants:
+            ctx.broadcast(self.participants, Commit(yes.tx))
+            self.conclude(Commit(yes.tx), ctx)
+
+
+# -- the coordinator recovers ------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "after a crash the coordinator does not send its decision again",
+    refutes="expect",
+    story="crash after the commit point",
+    search=Search(10, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class SaysNothingAfterACrash(Coordinator):
+    def resume(self, recovered: Recovered, ctx: Context) -> None:
+        pass
+
+
+@wrong(
+    "after a crash the coordinator aborts a transaction that it had committed",
+    refutes="AC2",
+    story="crash after the commit point",
+    search=Search(11, {"crashes": 1, "duplicates": 1}),
+)
+class AbortsAfterACrash(Coordinator):
+    def resume(self, recovered: Recovered, ctx: Context) -> None:
+        self.conclude(Abort("T1"), ctx)
+
+
+@wrong(
+    "after a crash the coordinator asks for votes again, although it has decided",
+    refutes="AC2",
+    story="crash after the commit point",
+    search=Search(12, {"crashes": 1, "duplicates": 1}),
+)
+class VotesAnew(Coordinator):
+    def resume(self, recovered: Recovered, ctx: Context) -> None:
+        ctx.broadcast(self.participants, VoteRequest("T1"))
+        ctx.set_timer(VotesOverdue("T1"), 2.0)
+        self.state = State.WAIT
+
+
+@wrong(
+    "after a crash the coordinator sends its decision only once, and the message may be lost",
+    refutes="expect",
+    story="the repeated commit is lost",
+    search=Search(12, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class TellsOnceAfterACrash(Coordinator):
+    def resume(self, recovered: Recovered, ctx: Context) -> None:
+        ctx.decide(self.verdict)
+        ctx.broadcast(self.participants, self.verdict)
+
+
+@wrong(
+    "after a crash the coordinator sends a commit again, but not an abort",
+    refutes="expect",
+    story="crash after an abort",
+    search=Search(9, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class TellsOnlyCommits(Coordinator):
+    def resume(self, recovered: Recovered, ctx: Context) -> None:
+        if self.state is State.COMMIT:
+            super().resume(recovered, ctx)
+
+
+# -- presumed commit ---------------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the list of participants is not on disk, so after a crash they are presumed to have committed",
+    refutes="AC1",
+    story="one aborts and the coordinator forgets",
+    search=Search(8, {"crashes": 1, "duplicates": 1}),
+)
+class CollectsAndWritesNothing(PresumedCommitCoordinator):
+    def request_votes(self, begin: Begin, ctx: Context) -> None:
+        Coordinator.request_votes(self, begin, ctx)
+
+
+# -- Paxos Commit ------------------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the coordinator aborts although the other acceptors may have all the votes",
+    refutes="AC1",
+    story="the others heard both",
+    search=Search(1, {"timeouts": 1}, after="b1 knows"),
+)
+class AbortsWithoutTheOthers(PaxosCommitCoordinator):
+    def give_up(self, overdue: VotesOverdue, ctx: Context) -> None:
+        self.conclude(Abort(overdue.tx), ctx)
+
+
+@wrong(
+    "the coordinator asks the acceptors for their votes, and ignores the answers",
+    refutes="AC1",
+    story="the others heard both",
+    search=Search(7, {"timeouts": 0}, after="b1 is asked"),
+)
+class ProposesWhatItHeardItself(PaxosCommitCoordinator):
+    def count_promise(self, promise: Promise, ctx: Context) -> None:
+        super().count_promise(Promise(promise.ballot, None), ctx)
+
+
+# -- the participant prepares ------------------------------------------------------------------------------------------
+
+
+@wrong(
+    "the yes is sent before the promise is on disk",
+    refutes="AC1",
+    story="crash before the promise",
+    search=Search(6, {"crashes": 1, "duplicates": 1}),
+)
+class SaysYesBeforeItWrites(Participant):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        prepared = Prepared(tx, undo=self.value, redo=tx)
+        ctx.reply(Yes(tx))
+        ctx.force(prepared)
+        ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN)
+        self.restore(prepared)
+
+
+@wrong(
+    "the promise is written without a force, so the yes does not wait for it",
+    refutes="AC1",
+    story="crash before the promise",
+    search=Search(6, {"crashes": 1, "duplicates": 1}),
+)
+class WritesLazily(Participant):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        prepared = Prepared(tx, undo=self.value, redo=tx)
+        ctx.append(prepared)
+        ctx.reply(Yes(tx))
+        ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN)
+        self.restore(prepared)
+
+
+@wrong(
+    "the participant unlocks its resource while it is in doubt",
+    refutes="expect",
+    story="p1 has voted yes",
+    search=Search(2, {"timeouts": 2}, invariant=locked),
+)
+class ForgetsTheLock(Participant):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        super().prepare(tx, ctx)
+        self.lock = None
+
+
+@wrong(
+    "the old value is not written, so an abort cannot restore it",
+    refutes="expect",
+    story="one says no",
+    search=Search(5, {"timeouts": 2}, invariant=undone),
+)
+class WritesNoUndo(Participant):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        prepared = Prepared(tx, undo=tx, redo=tx)
+        ctx.force(prepared)
+        ctx.reply(Yes(tx))
+        ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN)
+        self.restore(prepared)
+
+
+@wrong(
+    "the participant sets no timer, so a lost decision blocks it for ever",
+    refutes="expect",
+    story="the coordinator forgets",
+    search=Search(5, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class WaitsForEver(Participant):
+    def prepare(self, tx: str, ctx: Context) -> None:
+        prepared = Prepared(tx, undo=self.value, redo=tx)
+        ctx.force(prepared)
+        ctx.reply(Yes(tx))
+        self.restore(prepared)
+
+
+@wrong(
+    "a participant that has aborted still votes yes",
+    refutes="AC1",
+    story="asked after it gave up",
+    search=Search(9, {"crashes": 1, "duplicates": 1}),
+)
+class TakesItsAbortBack(Participant):
+    def refuse_late(self, request: VoteRequest, ctx: Context) -> None:
+        self.prepare(request.tx, ctx)
+
+
+# -- the participant is in doubt ---------------------------------------------------------------------------------------
+
+
+@wrong(
+    "a participant that has voted yes aborts by itself",
+    refutes="AC1",
+    story="the commit is lost",
+    search=Search(9, {"crashes": 1, "duplicates": 1}),
+)
+class AbortsAlone(Participant):
+    def inquire(self, reason: DecisionOverdue | Recovered, ctx: Context) -> None:
+        self.conclude(Abort(self.tx), ctx)
+
+
+@wrong(
+    "a participant that has voted yes commits by itself",
+    refutes="AC1",
+    story="the abort is lost",
+    search=Search(4, {"crashes": 1, "duplicates": 1}),
+)
+class CommitsAlone(Participant):
+    def inquire(self, reason: DecisionOverdue | Recovered, ctx: Context) -> None:
+        self.conclude(Commit(self.tx), ctx)
+
+
+@wrong(
+    "a participant asks for the decision only once, and the question may be lost",
+    refutes="expect",
+    story="the first question is lost",
+    search=Search(7, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class AsksOnce(Participant):
+    def inquire(self, reason: DecisionOverdue | Recovered, ctx: Context) -> None:
+        self.ask(DecisionRequest(self.tx), ctx)
+
+
+@wrong(
+    "the participant waits for a decision and never asks for it",
+    refutes="expect",
+    story="the coordinator forgets",
+    search=Search(5, {"crashes": 1, "losses": 1}, quiescent=everyone_decides),
+)
+class WaitsAndNeverAsks(Participant):
+    def inquire(self, reason: DecisionOverdue | Recovered, ctx: Context) -> None:
+        ctx.set_timer(DecisionOverdue(self.tx), DECISION_WITHIN)
+
+
+# -- the participant helps a peer --------------------------------------------------------------------------------------
+
+
+@wrong(
+    "a participant tells a peer to abort, and can still vote yes itself",
+    refutes="AC1",
+    story="a peer asks",
+    search=Search(12, {"crashes": 1, "duplicates": 1}),
+)
+class TellsAPeerAndForgetsItself(CooperativeParticipant):
+    def abort_for_peer(self, request: DecisionRequest, ctx: Context) -> None:
+        ctx.reply(Abort(request.tx))
+
+
+@wrong(
+    "a participant that has not voted tells a peer to commit",
+    refutes="AC3",
+    story="a peer asks alone",
+    search=Search(7, {"crashes": 1, "duplicates": 1}),
+)
+class PromisesACommit(CooperativeParticipant):
+    def abort_for_peer(self, request: DecisionRequest, ctx: Context) -> None:
+        ctx.reply(Commit(request.tx))
+
+
+@wrong(
+    "a participant that could help a peer does not answer it",
+    refutes="expect",
+    story="a peer asks alone",
+    search=Search(1, {"timeouts": 0}, at_rest="p1 decided Abort(T1)", after="a peer is asked"),
+)
+class LetsAPeerWait(CooperativeParticipant):
+    def abort_for_peer(self, request: DecisionRequest, ctx: Context) -> None:
+        pass
+
+
+@wrong(
+    "a participant aborts for a peer that asks, and does not answer it",
+    refutes="expect",
+    story="a peer asks alone",
+    search=Search(2, {"timeouts": 0}, at_rest="p1 decided Abort(T1)", after="a peer is asked"),
+)
+class AbortsAndTellsNobody(CooperativeParticipant):
+    def abort_for_peer(self, request: DecisionRequest, ctx: Context) -> None:
+        self.conclude(Abort(request.tx), ctx)
