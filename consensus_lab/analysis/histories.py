@@ -16,7 +16,7 @@ from consensus_lab.check.linearizability.notation import FORMAT, HistoryFile, is
 from consensus_lab.check.linearizability.service import ModelService, history_in
 from consensus_lab.kernel import CLIENT, Cast
 from consensus_lab.kernel.client import verb_and_arguments
-from consensus_lab.kernel.effect import Decide, Send
+from consensus_lab.kernel.context import Decide, Send
 from consensus_lab.kernel.trace import BadText
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned
 from consensus_lab.scenarios.costs import left

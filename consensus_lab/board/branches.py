@@ -6,11 +6,11 @@ real protocol, and only the reader makes something fail. The screen, the site an
 
 from __future__ import annotations
 
+from consensus_lab.board.branch_rounds import TOGETHER, Wave, is_heartbeat
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.waves import TOGETHER, Wave, is_heartbeat
-from consensus_lab.kernel.facts import called, with_articles
-from consensus_lab.kernel.picture import Names
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import called, with_articles
+from consensus_lab.presentation.picture import Names
 from consensus_lab.scenarios.progress import blocked
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Choice, Deliver, Fire, RuleFailed, World, WorldStep

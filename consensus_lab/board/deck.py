@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import copy
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consensus_lab.board.changes import with_changes
-from consensus_lab.board.passing_time import idle_sentence, next_timer
+from consensus_lab.board.branch_rounds import LONGEST, Wave, is_heartbeat, sends
 from consensus_lab.board.rounds import LATE, Round, Sorter, content_of
 from consensus_lab.board.scenes import (
     Split,
@@ -23,11 +23,14 @@ from consensus_lab.board.scenes import (
 from consensus_lab.board.sentences import joined, sentence_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.style import style_of
-from consensus_lab.board.waves import LONGEST, Wave
 from consensus_lab.kernel import View
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.picture import Board
+from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.facts import called, fact, told
+from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Names, Path, Tree, Watch
+from consensus_lab.protocols.timer_words import timer_words
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.folds import WAVES, Fold
 from consensus_lab.scenarios.further_requests import picker_after
@@ -35,7 +38,7 @@ from consensus_lab.scenarios.polls import Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
+from consensus_lab.sim import Fire, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.world import Pick
 
@@ -302,3 +305,144 @@ def _name(one: Round, steps: Sequence[WorldStep]) -> str:
         return one.kind if one.kind != LATE else kinds.pop() if len(kinds) == 1 else translated(LATE)
     usual = {"timer": "timeout", "request": "request", "": "later", "idle": "time passes"}
     return translated(one.kind if one.is_phase else usual.get(one.opener, one.kind))
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
+# Compares two boards. This is why a truncated log, a snapshot and a herd need no drawing code of their own.
+
+
+def with_changes(old: Board, new: Board) -> Board:
+    """Mark what is new. What has vanished stays for one round, struck out, and a watch that was used up fires."""
+    if isinstance(old.body, Grid) and isinstance(new.body, Grid):
+        return new._replace(body=_grid(old.body, new.body))
+    if isinstance(old.body, Tree) and isinstance(new.body, Tree):
+        tree = _tree(old.body, new.body)
+        count = sum(watch.fires for watch in tree.watches)
+        count += sum(
+            _fires(old.body, new.body, watch, tree.items) for watch in {*old.body.doubled} - {*new.body.doubled}
+        )
+        fired = tr("{count} watch fires" if count == 1 else "{count} watches fire", count=count)
+        note = Chip(" · ".join(filter(None, (fired, new.note.text))), "amber")
+        return new._replace(body=tree, note=note if count and new.note.tone != "red" else new.note)
+    return new
+
+
+def _grid(old: Grid, new: Grid) -> Grid:
+    gone = {
+        place: chip._replace(look="gone")
+        for place, chip in old.cells.items()
+        if place not in new.cells and place[0] in new.rows and _is_missed(chip)
+    }
+    cells = {place: _marked(old.cells.get(place), chip) for place, chip in new.cells.items()}
+    kept = {key: old.columns[key] for _, key in gone if key not in new.columns}
+    return new._replace(columns={**new.columns, **kept}, cells=gone | cells)
+
+
+def _tree(old: Tree, new: Tree) -> Tree:
+    items = {}
+    for path, item in new.items.items():
+        was = old.items.get(path)
+        items[path] = item._replace(chip=item.chip._replace(new=_differs(old, new, path) or was is None))
+    for path, item in old.items.items():
+        if path not in items and _is_missed(item.chip):
+            items[path] = item._replace(chip=item.chip._replace(look="gone"), owner=None)
+    fired = (
+        watch._replace(fires=True)
+        for watch in old.watches
+        if watch not in new.watches and watch.path in items and _fires(old, new, watch, items)
+    )
+    return Tree(items, (*new.watches, *fired))
+
+
+def _fires(old: Tree, new: Tree, watch: Watch, drawn: Mapping[Path, Item]) -> bool:
+    """Whether a watch that has vanished was used up by an event."""
+    waits_for_disk = any(item.chip.text.startswith(PENCIL) for item in drawn.values())
+    is_told = new.notified is None or new.notified.get(watch.node, 0) > (old.notified or {}).get(watch.node, 0)
+    return is_told and not waits_for_disk and _has_changed(old, new, watch.path)
+
+
+def _differs(old: Tree, new: Tree, path: Path) -> bool:
+    """Whether an item has come or gone, or has other words. An item that is only expected does not exist yet."""
+    was, now = (tree.items.get(path) for tree in (old, new))
+    if was is None or now is None:
+        return was is not now
+    before, after = ((item.chip.text, item.detail, item.chip.look == "dashed") for item in (was, now))
+    return before != after
+
+
+def _has_changed(old: Tree, new: Tree, path: Path) -> bool:
+    """Whether an item or one below it has changed. A watch can also vanish because its session ends."""
+    return any(_differs(old, new, other) for other in {*old.items, *new.items} if other[: len(path)] == path)
+
+
+def _marked(was: Chip | None, chip: Chip) -> Chip:
+    if was is None or (was.aside and chip.aside and was.aside != chip.aside):
+        return chip._replace(new=True)
+    old, new = (each.text.removesuffix(f" {each.aside}") for each in (was, chip))
+    return chip if old == new else chip._replace(new=True)
+
+
+def _is_missed(chip: Chip) -> bool:
+    return chip.look in ("hollow", "solid") and not chip.fleeting
+
+
+# -- passing time ------------------------------------------------------------------------------------------------------
+# What a branch says about time: the sentence of an idle round, and the timer that runs out next.
+
+MOST_NAMED = 3
+
+
+def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
+    """How long the round lasts, whose heartbeats do not arrive, and who repeats other messages."""
+    after = steps[-1].world
+    timed = [(step.choice.node, sent) for step in steps if isinstance(step.choice, Fire) for sent in sends(step)]
+    links = [(node, sent.to) for node, sent in timed if is_heartbeat(sent.message) and sent.to in after.machines]
+    dead = [link for link in links if after.network.is_cut(link) or not after.machines[link[1]].running]
+    time = duration(after.now - before.now)
+    if links and all(is_heartbeat(sent.message) for step in steps for sent in sends(step)):
+        facts = [fact("For {time}, only heartbeats are sent.", time=time)]
+    else:
+        facts = [fact("For {time}, nothing new happens.", time=time)]
+    repeats = [(node, type(sent.message).__name__, sent.to) for node, sent in timed if not is_heartbeat(sent.message)]
+    often = {each[:2] for each in repeats if repeats.count(each) > 1}
+    for node, what, _ in repeats:
+        if (node, what) in often:
+            facts.append(fact("{who} {who:keeps|keep} sending {what}.", who=node, what=what))
+        else:
+            facts.append(fact("{who} {who:sends|send} {what} again.", who=node, what=what))
+    facts += [fact("{who} {who:gets|get} no heartbeat from {senders}.", senders=node, who=to) for node, to in dead]
+    return told(facts)
+
+
+def next_timer(world: World, picker: Seeded) -> str:
+    """The timer that runs out first, unless a message stops it before. Empty if none is running.
+
+    A timer may have a method `on_clock`, which gets its process and words it. Otherwise a user's own keeps its name.
+    Without words it is left out: it still runs, but will do nothing.
+    """
+    timers = [(due, each) for due, each in picker.agenda(world) if isinstance(each, Fire) and _named(each, world)]
+    if not timers:
+        return ""
+    (due, first), *_ = timers
+    time = duration(due - world.now)
+    nodes = (each.node for at, each in timers if each.timer == first.timer and duration(at - world.now) == time)
+    who = Names(map(called, sorted(nodes)))
+    if len(who) > MOST_NAMED:
+        who = Names([*who[: MOST_NAMED - 1], tr("{count} others", count=len(who) - MOST_NAMED + 1)])
+    what = _named(first, world)
+    if due <= world.now:
+        return tr("{what} at {who}, due now", what=what, who=who)
+    return tr("{what} at {who}, in {time}", what=what, who=who, time=time)
+
+
+def _named(fire: Fire, world: World) -> str:
+    kind, name = type(fire.timer), message_text(fire.timer)
+    if hasattr(kind, "on_clock"):
+        return str(fire.timer.on_clock(world.processes[fire.node]))
+    return timer_words().get(kind.__name__, name) if kind.__module__.startswith("consensus_lab.protocols.") else name
+
+
+def duration(microseconds: int) -> str:
+    """``200 ms``, ``9.5 s``."""
+    seconds = max(microseconds, 0) / MICROSECOND
+    return f"{round(seconds, 1):g} s" if seconds >= 0.95 else f"{math.ceil(seconds * 1000)} ms"

@@ -19,10 +19,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from consensus_lab.board.waves import LONGEST, Opener, Phase, Wave
-from consensus_lab.board.waves import content_of as content_of
+from consensus_lab.board.branch_rounds import LONGEST, Opener, Phase, Wave
+from consensus_lab.board.branch_rounds import content_of as content_of
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.picture import QUIET
+from consensus_lab.presentation.picture import QUIET
 from consensus_lab.scenarios.folds import WAVES, Fold
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import Drop

@@ -1,6 +1,6 @@
 """Says what happens in a round of any protocol: its faults, what arrives, the results, and what is lost.
 
-A protocol's own `say` or `Wording` comes before the general words. `kernel.facts` joins the facts into sentences.
+A protocol's own `say` or `Wording` comes before the general words. `presentation.facts` joins the facts into sentences.
 """
 
 from __future__ import annotations
@@ -10,14 +10,25 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise, takewhile
 from typing import Any
 
+from consensus_lab.board.branch_rounds import is_heartbeat
 from consensus_lab.board.rounds import Round, content_of
 from consensus_lab.board.style import Style, facts_of
-from consensus_lab.board.waves import is_heartbeat
 from consensus_lab.kernel import CLIENT, Decide, Disconnected, Force, View
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.facts import DETAIL, RESULT, ROOM, USUAL, Arrival, Fact, called, fact, new_decisions, told
-from consensus_lab.kernel.picture import Delivery, Event, Names
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.facts import (
+    DETAIL,
+    RESULT,
+    ROOM,
+    USUAL,
+    Arrival,
+    Fact,
+    called,
+    fact,
+    new_decisions,
+    told,
+)
+from consensus_lab.presentation.picture import Delivery, Event, Names
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import (
     Crash,

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.picture import Board, Chip, Grid, Path, Tree
+from consensus_lab.presentation.picture import Board, Chip, Grid, Path, Tree
 from consensus_lab.scenarios.polls import Poll
 
 Fate = Literal["arrived", "refused", "lost", "flying"]

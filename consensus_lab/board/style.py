@@ -1,10 +1,11 @@
 """Finds how a protocol wants to be drawn. All of it is optional:
 
-- ``board(view)`` returns a `kernel.picture.Board`. ``BOARDS`` names several such functions; the first is the usual one.
+- ``board(view)`` returns a `presentation.picture.Board`. ``BOARDS`` names several such functions; the first is the
+  usual one.
 - ``phase(message)`` gives several kinds of message and timer one name, so that they make one round. `QUIET` means that
   they get no round, and None that the kind has its own.
-- ``say(event)`` returns the sentence of a round; see `kernel.picture.Event`.
-- ``WORDING`` gives facts about single steps instead, from which the sentence is built; see `kernel.facts`.
+- ``say(event)`` returns the sentence of a round; see `presentation.picture.Event`.
+- ``WORDING`` gives facts about single steps instead, from which the sentence is built; see `presentation.facts`.
 
 They stand beside ``cast`` in a protocol's file, or in the module ``board`` of its package. They only draw, so an
 error in one of them stops nothing: the general picture or sentence is shown instead.
@@ -15,18 +16,20 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
 from types import ModuleType
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, get_args
 
-from consensus_lab.board.default import default_board
-from consensus_lab.board.well_formed import well_formed
-from consensus_lab.kernel import Cast, View
+from consensus_lab.kernel import Address, Cast, Process, View
 from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.facts import Fact, Wording
-from consensus_lab.kernel.picture import Board, Chip, Event
-from consensus_lab.language.sentences import tr
+from consensus_lab.kernel.display import NOTHING, key_values, message_text
+from consensus_lab.kernel.failure import leads
+from consensus_lab.language.sentences import counted, tr
+from consensus_lab.presentation.facts import Fact, Wording
+from consensus_lab.presentation.picture import Board, Bytes, Chip, Column, Event, Grid, Item, Look, Tone, Tree, tone_of
+from consensus_lab.presentation.server_logs import logs_of
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
@@ -111,3 +114,143 @@ def _text_of(function: Callable[[Any], str | None] | None, argument: Any) -> str
     except FAILURES:
         return None
     return text if isinstance(text, str) else None
+
+
+# -- the default board -------------------------------------------------------------------------------------------------
+# The board of a protocol that has none of its own: a table of the nodes by their key fields.
+
+MOST_FIELDS = 4
+LONGEST = 24
+"""A collection whose text is longer is counted instead."""
+
+
+def default_board(view: View) -> Board:
+    """The most frequent role gives the rows, and its key fields the columns. The others have their first as a badge.
+
+    Clients never get the rows, however many they are. The badge of a service's client is its last call or answer.
+    """
+    roles = {node: role_of(process) for node, process in view.cast.processes.items()}
+    counts = Counter(roles[node] for node in view.cast.servers)
+    usual = max(reversed(counts), key=lambda role: counts[role])
+    rows = tuple(node for node, role in roles.items() if role == usual and node not in view.cast.clients)
+    facts = {node: _facts(process) for node, process in view.processes.items()}
+    names = dict.fromkeys(name for node in rows for name in _facts(view.cast.processes[node]))
+    columns = {place: Column(Chip(name.replace("_", " "), "grey")) for place, name in enumerate(names)}
+    cells = {
+        (node, place): Chip(text, tone_of(text))
+        for node in rows
+        for place, name in enumerate(names)
+        if (text := facts.get(node, {}).get(name, NOTHING)) != NOTHING
+    }
+    badges = {node: Chip() if node in rows else _badge(facts.get(node, {})) for node in roles}
+    for node, value in dict(view.decisions).items():
+        if node in rows:
+            decided = message_text(value)
+            columns[len(names)] = Column(Chip(tr("decided"), "grey"))
+            cells[node, len(names)] = Chip(decided, tone_of(decided, "green"), "solid")
+    if (service := view.cast.service) is not None:
+        badges |= {node: Chip(service.say(decision)) for node, decision in view.decisions if node in view.cast.clients}
+    # The only node of its role, such as a coordinator, may "lead" from the start so that faults can aim at it.
+    fixed = [node for node, process in view.cast.processes.items() if counts[roles[node]] == 1 and leads(process)]
+    badges |= {node: Chip(tr("★ leads")) for node, it in view.processes.items() if leads(it) and node not in fixed}
+    column, stored = _stored(view, rows)
+    if stored:
+        columns[len(names) + 1] = column
+        cells |= {(node, len(names) + 1): chip for node, chip in stored.items()}
+    return Board(badges, Grid(rows, columns, cells))
+
+
+def _stored(view: View, rows: tuple[Address, ...]) -> tuple[Column, dict[Address, Chip]]:
+    """Each server's entry where the logs first differ, or else its last. Without a log, the end of its journal."""
+    head = Chip(tr("its disk holds"), "grey")
+    journals = {node: records for node in rows if (records := view.journal(node))}
+    if not journals or not any((logs := logs_of(view, rows)).disk.values()):
+        ends = {node: "… " * (len(records) > 1) + message_text(records[-1]) for node, records in journals.items()}
+        return Column(head), {node: Chip(text, "grey") for node, text in ends.items()}
+    differing, chips = logs.differing[:1], {}
+    for node in filter(logs.of, rows):
+        index = next((at for at in differing if at in logs.of(node)), max(logs.of(node)))
+        chip = logs.chip(node, index)
+        chips[node] = chip._replace(text=f"[{index}] {chip.text}{' …' * (index < max(logs.of(node)))}")
+    return Column(Chip(logs.name, "grey"), Chip(tr("differ"), "amber") if differing else Chip()), chips
+
+
+def role_of(process: Process) -> str:
+    """How a picture names the part that a process plays."""
+    return process.role or type(process).__name__
+
+
+def _facts(process: Process) -> dict[str, str]:
+    found = list(key_values(process).items())[:MOST_FIELDS]
+    return {name: _short(text, vars(process).get(name)) for name, text in found}
+
+
+def _short(text: str, value: Any) -> str:
+    is_collection = isinstance(value, Sized) and not isinstance(value, str | bytes) and not hasattr(value, "_fields")
+    return counted(len(value), "item") if is_collection and len(text) > LONGEST else text
+
+
+def _badge(facts: dict[str, str]) -> Chip:
+    for name, text in facts.items():
+        if text != NOTHING:
+            return Chip(text if name == "state" else f"{name.replace('_', ' ')} {text}", tone_of(text))
+    return Chip()
+
+
+# -- well formed -------------------------------------------------------------------------------------------------------
+# Checks what a protocol's `board` returns, so that a mistake is named here and does not surface in a renderer.
+
+TONES, LOOKS = get_args(Tone), get_args(Look)
+
+
+def well_formed(board: Any) -> Board:
+    """The same board. Raises TypeError or ValueError with a sentence."""
+    _expect(board, Board, "a board function must return")
+    for chip in (*board.badges.values(), board.note, *board.legend, *_chips(board.body)):
+        _expect(chip, Chip, "each badge, cell, head, foot and note must be")
+        _expect(chip.text, str, "the text of a chip must be")
+        if chip.tone not in TONES or chip.look not in LOOKS:
+            raise ValueError(f"{chip.text!r} needs one of the tones {', '.join(TONES)} and looks {', '.join(LOOKS)}")
+    result: Board = board
+    return result
+
+
+def _chips(body: Any) -> Iterator[Any]:
+    if isinstance(body, Grid):
+        yield from _of_grid(body)
+    elif isinstance(body, Tree):
+        yield from _of_tree(body)
+    else:
+        _expect(body, Bytes, "the body of a board must be a Grid, a Tree or")
+        yield Chip(body.title)
+        for field in body.fields:
+            _expect(field.data, bytes, "the data of a field must be")
+            yield from (Chip(field.name, field.tone), Chip(field.value))
+
+
+def _of_grid(grid: Grid) -> Iterator[Any]:
+    yield from map(Chip, grid.rows)
+    for column in grid.columns.values():
+        _expect(column, Column, "each column must be")
+        yield from column
+    for row, key in grid.cells:
+        if row not in grid.rows or key not in grid.columns:
+            raise ValueError(f"the cell ({row!r}, {key!r}) is in no row and column of the grid")
+    yield from grid.cells.values()
+    if grid.brace:
+        yield Chip(grid.brace.text)
+
+
+def _of_tree(tree: Tree) -> Iterator[Any]:
+    for path, item in tree.items.items():
+        _expect(path, tuple, "each path must be")
+        _expect(item, Item, "each item must be")
+        yield from (item.chip, Chip(item.detail), *map(Chip, path))
+    for watch in tree.watches:
+        if watch.path not in tree.items:
+            raise ValueError(f"{watch.node} watches {watch.path!r}, which is no item of the tree")
+
+
+def _expect(value: Any, kind: type, sentence: str) -> None:
+    if not isinstance(value, kind):
+        raise TypeError(f"{sentence} a {kind.__name__}, not a {type(value).__name__}")

@@ -6,9 +6,11 @@ The short help texts are here, so that `consensus-lab --help` needs none of thos
 from __future__ import annotations
 
 import atexit
+import codecs
 import errno
 import gc
 import importlib
+import io
 import os
 import sys
 import time
@@ -16,11 +18,12 @@ from contextlib import suppress
 from typing import NoReturn, TextIO
 
 import click
+import click.utils
 
 from consensus_lab import __version__
-from consensus_lab.cli.plain_signs import print_plainer_signs
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.catalogue import choose, languages
+from consensus_lab.language.escaping import guard_streams
 
 HEADINGS = {
     "Watch": {
@@ -123,7 +126,7 @@ class LazyGroup(click.Group):
             click.echo(f"consensus-lab: {error.filename or 'standard output'}: {error.strerror or error}", err=True)
             ctx.exit(ExitCode.FAILED)
         except ValueError as error:
-            from consensus_lab.kernel.bad_input import BadInput
+            from consensus_lab.language.bad_input import BadInput
 
             if not isinstance(error, BadInput):
                 raise
@@ -229,3 +232,31 @@ def fail(sentence: str, code: ExitCode = ExitCode.FAILED) -> NoReturn:
     """Print this sentence on standard error and exit."""
     click.echo(f"consensus-lab: {sentence}", err=True)
     sys.exit(code)
+
+
+# -- plain signs -------------------------------------------------------------------------------------------------------
+# Print a plainer sign where a terminal or a file cannot hold one, or would obey it: + for ✓, \x1b for ESC.
+#
+# On Windows, output that goes to a file or a pipe is often in an encoding that lacks ✓ and →.
+
+PLAINER = {"✓": "+", "✗": "x", "·": ".", "…": "~", "–": "-", "─": "-", "×": "x", "→": ">", "∅": "0", "│": "|"}
+PLAINER |= {"├": "|", "┤": "|", "┆": ":", "↔": "="}
+PLAINER |= zip("▁▂▃▄▅▆▇█", "__..--^^", strict=True)  # the bars of a small chart
+
+
+def plainer(error: UnicodeError) -> tuple[str, int]:
+    """What to write for signs that cannot be encoded, and where to go on."""
+    if not isinstance(error, UnicodeEncodeError):
+        raise error
+    return "".join(PLAINER.get(sign, "?") for sign in error.object[error.start : error.end]), error.end
+
+
+def print_plainer_signs() -> None:
+    """From now on, signs that standard output and standard error lack are replaced, and so are control characters."""
+    codecs.register_error("plainer", plainer)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="plainer")
+    guard_streams()
+    # For a Windows console and for ASCII output, click would make streams of its own, which write past the guard.
+    vars(click.utils).update(_default_text_stdout=lambda: sys.stdout, _default_text_stderr=lambda: sys.stderr)

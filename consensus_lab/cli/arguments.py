@@ -10,8 +10,8 @@ from typing import Any, ClassVar
 import click
 from click.shell_completion import CompletionItem
 
-from consensus_lab.kernel.harmless import harmless
-from consensus_lab.kernel.typed_text import newer, version_in
+from consensus_lab.language.escaping import escaped
+from consensus_lab.language.typed_text import newer, version_in
 from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput, decoded
 
 
@@ -141,6 +141,6 @@ def write(path: Path, text: str) -> None:
 
     is_trace = version_in(text, "trace") is not None
     try:
-        write_whole(path, text.encode(errors="backslashreplace").decode() if is_trace else harmless(text))
+        write_whole(path, text.encode(errors="backslashreplace").decode() if is_trace else escaped(text))
     except OSError as error:
         raise BadInput(f"cannot write {path}: {error.strerror}") from None

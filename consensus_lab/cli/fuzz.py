@@ -55,7 +55,7 @@ from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.sweep import ParallelCampaign, Pool
 from consensus_lab.sweep.campaign import HEAD_START
 from consensus_lab.sweep.kinds import common_row
-from consensus_lab.sweep.tally import Row
+from consensus_lab.sweep.work import Row
 
 QUIETLY = 10  # seconds between two lines of progress without a terminal
 MANY = 5_000  # from this many seeds on, it pays to start more processes

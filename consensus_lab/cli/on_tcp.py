@@ -14,8 +14,7 @@ from consensus_lab.cli import fail
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.errors import NetError
-from consensus_lab.scenarios.on_tcp.cluster import run_on_tcp
-from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
+from consensus_lab.on_tcp.cluster import Aftermath, run_on_tcp
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Submit

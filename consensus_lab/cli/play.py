@@ -15,7 +15,7 @@ from consensus_lab.board.lectures import is_lecture
 from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import Target, cast_option
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.kernel.extras import install_command
+from consensus_lab.installation import install_command
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr

@@ -11,12 +11,12 @@ import click
 from consensus_lab.cli import example
 from consensus_lab.cli.arguments import write
 from consensus_lab.cli.progress_line import ProgressLine
-from consensus_lab.grading.class_list import Student, read_class_list
 from consensus_lab.grading.workbook import writing
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import Kind, all_kinds, kinds_by_chapter, kinds_of, name_of, sheet
 from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page
+from consensus_lab.sweep.class_list import Student, read_class_list
 
 PATH = click.Path(path_type=Path)
 

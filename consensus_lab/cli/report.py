@@ -10,10 +10,10 @@ import click
 
 from consensus_lab.kernel import Service, Violation
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.stored import all_fields
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.line_breaks import columns, is_wide, lines
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.server_logs import all_fields
 from consensus_lab.scenarios.costs import measure, with_the_start
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim import Submit, World, WorldStep

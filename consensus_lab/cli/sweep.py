@@ -15,7 +15,6 @@ from consensus_lab.cli import example, fail
 from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, Target, cast_option, hidden_tests_option, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.class_list import read_class_list
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
 from consensus_lab.kernel.trace import read_parameters
@@ -27,15 +26,14 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
+from consensus_lab.sweep.class_list import read_class_list
 from consensus_lab.sweep.class_page import class_page
-from consensus_lab.sweep.downloads import sorted_out
-from consensus_lab.sweep.kinds import BOUNDS, common_row
-from consensus_lab.sweep.marks import identify
+from consensus_lab.sweep.kinds import BOUNDS, common_row, identify
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
-from consensus_lab.sweep.submissions import Submissions, passed_over
+from consensus_lab.sweep.submissions import Submissions, passed_over, sorted_out
 from consensus_lab.sweep.submissions import submissions as handed_in
-from consensus_lab.sweep.tally import Tally
+from consensus_lab.sweep.work import Tally
 
 MOST_SEEDS = 10_000_000
 PEM_FILE = click.Path(exists=True, dir_okay=False)

@@ -14,7 +14,7 @@ import click
 from consensus_lab.cli import example, fail, is_terminal
 from consensus_lab.cli.arguments import OutputFile, write
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 
 MOST_CLIENTS = 1000
@@ -134,8 +134,8 @@ def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: 
     from consensus_lab.zookeeper.connect import NoServer
     from consensus_lab.zookeeper.serve.errors import StoreError
     from consensus_lab.zookeeper.serve.security.client_login import client_settings, sasl_options, tls_context
-    from consensus_lab.zookeeper.shell.reading import script_lines
     from consensus_lab.zookeeper.shell.shell import Shell, history_file
+    from consensus_lab.zookeeper.shell.usage import script_lines
 
     try:
         settings = client_settings(os.environ, configuration)
@@ -355,7 +355,7 @@ def _own_folder(data: Path | None) -> Iterator[Path]:
     """The folder for an ensemble, which no other one can use meanwhile."""
     from consensus_lab.zookeeper.serve.errors import DataDirError
     from consensus_lab.zookeeper.serve.recordings.following import ensemble_folder
-    from consensus_lab.zookeeper.serve.storage.ensemble_lock import locked
+    from consensus_lab.zookeeper.serve.storage.data_dir import locked
 
     try:
         with ensemble_folder(data) as folder, locked(folder, click.echo):
@@ -368,7 +368,7 @@ def _prompt_of(started: Any) -> Any:
     """A prompt for this ensemble, if a person types to it. Else None."""
     if not sys.stdout.isatty():  # scripts start faster without these imports
         return None
-    from consensus_lab.zookeeper.shell.ensemble_prompt import EnsemblePrompt, can_prompt
+    from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt, can_prompt
     from consensus_lab.zookeeper.shell.shell import history_file
 
     return EnsemblePrompt(started, history_file(os.environ, "ensemble_history")) if can_prompt() else None
@@ -376,7 +376,7 @@ def _prompt_of(started: Any) -> Any:
 
 def _on_log(log: str, unfit: list[str]) -> Any:
     """The kind of ensemble for --log. Raises BadInput for a class that is no log, and if there are `unfit` options."""
-    from consensus_lab.scenarios.on_tcp.log_server_main import load_log
+    from consensus_lab.on_tcp.log_server_main import load_log
     from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 
     if unfit:

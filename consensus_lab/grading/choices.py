@@ -21,9 +21,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 
-from consensus_lab.grading.exercise_text import definitions_of
+from consensus_lab.grading.exercise_text import definitions_of, parse
 from consensus_lab.grading.lessons import Exercise, Lesson
-from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.schedules import Adversary, Game
 from consensus_lab.language.sentences import tr, translated

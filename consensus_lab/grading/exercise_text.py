@@ -5,10 +5,10 @@ from __future__ import annotations
 import ast
 import re
 import textwrap
+import threading
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from consensus_lab.grading.parsing import parse
 from consensus_lab.language.sentences import in_paragraphs
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -113,3 +113,24 @@ def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:
             texts = ["\n".join(text.splitlines()[each.lineno - 1 : each.end_lineno]) for each in methods]
             return Solution(in_paragraphs(ast.get_docstring(node) or ""), textwrap.dedent("\n\n".join(texts)))
     return None
+
+
+# -- parsing -----------------------------------------------------------------------------------------------------------
+# Parses Python in one thread at a time.
+#
+# `lesson check` grades in several threads. CPython 3.11 has one counter for the depth of all syntax trees that are
+# being built. If the garbage collector lets another thread run and parse meanwhile, `ast.parse` raises SystemError.
+
+_ONE_AT_A_TIME = threading.RLock()
+
+
+def parse(source: str | bytes) -> ast.Module:
+    """The syntax tree of a file."""
+    with _ONE_AT_A_TIME:
+        return ast.parse(source)
+
+
+def parse_expression(source: str) -> ast.expr:
+    """The syntax tree of one expression."""
+    with _ONE_AT_A_TIME:
+        return ast.parse(source, mode="eval").body

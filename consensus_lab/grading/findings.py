@@ -7,21 +7,25 @@ from __future__ import annotations
 
 import re
 import traceback
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from itertools import groupby
 from pathlib import Path
 from typing import Any, NoReturn
 
 from consensus_lab.grading.difference_from_library import Difference, first_difference, own_classes
-from consensus_lab.grading.printing import printed_lines
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.kernel.trace import TESTED, Failed
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
+from consensus_lab.scenarios.script_runner import Unmet
+from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Picker
+from consensus_lab.sim.printing import Printed
 from consensus_lab.sim.trace_files import command, keep, not_kept
 
 SHOWN, WIDTH = 12, 110
@@ -30,7 +34,7 @@ LOOK = "Look at it: {command}"
 
 
 class Refuted(AssertionError):
-    """A check failed. `finding` has its parts, and `case` is what `grading.again.cases` needs to play it again."""
+    """A check failed. `finding` has its parts, and `case` is what `grading.failing_case` needs to play it again."""
 
     def __init__(self, message: str, finding: Finding | None = None, case: Any = None) -> None:
         super().__init__(message)
@@ -202,3 +206,62 @@ def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:
 def shortened(line: str) -> str:
     """The beginning of a line, if it is too long: the trace has the rest."""
     return line if len(line) <= WIDTH else f"{line[: WIDTH - 1]}…"
+
+
+# -- first failure -----------------------------------------------------------------------------------------------------
+# Makes the first failure that a student reads say why the rule is wrong.
+#
+# A promise fails with the smallest case and a reason, so it is read before any story of the same exercise. A story's
+# `expect` only knows a claim about some field. Its reason is the title of its test, and the comment on its line.
+
+JUDGES = frozenset({"keeps", "withstands"})
+
+title: ContextVar[str] = ContextVar("title", default="")
+"""The title of the test that is running, in the student's language. Empty outside the tests of a lesson."""
+
+
+def is_promise(test: Any) -> bool:
+    """Whether pytest's test calls a judge of promises. That must be known before it runs, so its code is asked."""
+    code = getattr(getattr(test, "function", None), "__code__", None)
+    return code is not None and not JUDGES.isdisjoint(code.co_names)
+
+
+def promises_first(tests: Iterable[Any]) -> list[Any]:
+    """Pytest's tests, with the promises of each class before its stories."""
+    classes = groupby(tests, key=lambda test: test.parent)
+    return [test for _, group in classes for test in sorted(group, key=lambda test: not is_promise(test))]
+
+
+def in_its_story(error: BaseException | None, line: str) -> str:
+    """What has happened instead of this `line` of a script, and which story that breaks."""
+    reason, story = translated(str(error)), title.get()
+    if not isinstance(error, Unmet):
+        reason = tr("the story does not go as the script says: {reason}", reason=reason)
+    if not story:
+        return reason
+    if not isinstance(error, Unmet) or not error.claim:
+        return tr('{found}, so the story "{story}" does not come true.', found=reason, story=story)
+    comment = line.partition("  # ")[2].strip()
+    return tr(
+        '{found}, so the story "{story}" does not come true. It needs {claim} here.',
+        found=translated(error.found),
+        story=story,
+        claim=f"{error.claim} ({translated(comment)})" if comment else error.claim,
+    )
+
+
+# -- printing ----------------------------------------------------------------------------------------------------------
+# What a student's rules have printed, as a part of a report.
+
+__all__ = ["Printed", "printed_lines"]
+
+
+def printed_lines(printed: Mapping[int, str], most: int = 20) -> Iterator[str]:
+    """The last lines, each with the number of its step. The others are counted."""
+    lines = [f"{step or '':>4}  {line}" for step, text in printed.items() for line in text.splitlines()]
+    if lines:
+        yield tr("It printed:")
+    if len(lines) > most:
+        how = tr("Print less to see them.") if in_browser() else tr("With --again, grade shows them all.")
+        yield f"     {tr('... {count} lines before ...', count=len(lines) - most)} {how}"
+    yield from lines[-most:]

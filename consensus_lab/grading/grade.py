@@ -20,15 +20,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from consensus_lab.grading.borrowed import borrowed
-from consensus_lab.grading.child_process import ChildProcesses, Start, last_line, started
+from consensus_lab.grading.credit.borrowed import borrowed
 from consensus_lab.grading.credit.insides import reaches_in
-from consensus_lab.grading.credit.orders import Orders, orders_for
 from consensus_lab.grading.credit.other_user import let_read, other_user
-from consensus_lab.grading.events import Ending, Events, results_of
+from consensus_lab.grading.credit.signed_log import Orders, orders_for
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report
-from consensus_lab.grading.same_marks.control import excuse_faults, has_control, our_answer
+from consensus_lab.grading.runner.child_process import ChildProcesses, Start, last_line, started
+from consensus_lab.grading.runner.control import excuse_faults, has_control, our_answer
+from consensus_lab.grading.runner.events import Ending, Events, results_of
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, python_source, read_text

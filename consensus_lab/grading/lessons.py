@@ -21,10 +21,9 @@ from itertools import pairwise
 from pathlib import Path
 
 import consensus_lab
-from consensus_lab.grading.exercise_text import Function, Solution, solution_in
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.exercise_text import Function, Solution, parse, solution_in
 from consensus_lab.grading.projects.outline import names_in, stages_in
-from consensus_lab.kernel.installed import LESSONS, offered
+from consensus_lab.installation import LESSONS, offered
 from consensus_lab.language.sentences import in_paragraphs, language, translated
 from consensus_lab.scenarios.did_you_mean import nearest
 from consensus_lab.scenarios.user_files import BadInput, read_text
@@ -257,7 +256,7 @@ def lessons() -> tuple[Lesson, ...]:
 
 
 def offered_lessons() -> tuple[Lesson, ...]:
-    """The lessons that other installed packages offer, see `kernel.installed`: folders NN_name in a package."""
+    """The lessons that other installed packages offer, see `installation`: folders NN_name in a package."""
     specs = (importlib.util.find_spec(place) for place in offered(LESSONS).values())
     folders = [Path(folder) for spec in specs if spec for folder in spec.submodule_search_locations or ()]
     return tuple(Lesson(path.parent) for folder in folders for path in sorted(folder.glob("[0-9]*/exercise.py")))

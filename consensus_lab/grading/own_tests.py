@@ -17,9 +17,9 @@ from pathlib import Path
 
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.authoring.wrong_answers import WrongAnswer, equivalent, wrong_answers
+from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.grade import MEMORY, PATIENCE, grade
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
-from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr

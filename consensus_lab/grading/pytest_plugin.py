@@ -7,43 +7,46 @@ no other pytest run ever meets it. `grading.grade` makes the report from the log
 from __future__ import annotations
 
 import math
+import pdb
 import re
 import sys
 import traceback
 import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from functools import cache
+from itertools import takewhile
 from pathlib import Path
-from types import ModuleType
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
 import pytest
 
-from consensus_lab.grading.again.plugin import Cases
-from consensus_lab.grading.child_process import TIME_IS_UP
 from consensus_lab.grading.credit.guard import Guard
-from consensus_lab.grading.credit.orders import Orders, take_orders
-from consensus_lab.grading.credit.signed_log import SignedLog
-from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
-from consensus_lab.grading.first_failure import is_promise, title
+from consensus_lab.grading.credit.signed_log import Orders, SignedLog, orders_for, take_orders
+from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, is_promise, title
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson, lesson_of
 from consensus_lab.grading.predictions import Prediction
-from consensus_lab.grading.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.projects.guards import GUARDS, guarding
+from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises import HYPOTHESIS
-from consensus_lab.grading.same_marks.control import suspect_error, typo_in
-from consensus_lab.grading.same_marks.imports import import_ahead, import_from_source
-from consensus_lab.grading.same_marks.plain_pytest import PlainRun
+from consensus_lab.grading.promises.common_errors import missing_rule
+from consensus_lab.grading.runner.child_process import TIME_IS_UP
+from consensus_lab.grading.runner.control import suspect_error, typo_in
+from consensus_lab.grading.runner.imports import import_ahead, import_from_source
+from consensus_lab.grading.runner.plain_pytest import PlainRun
+from consensus_lab.grading.runner.process_limits import Watchdog, limit_memory
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.grading.servers import has_server
-from consensus_lab.grading.submission import NoClass, Submission, Unloadable, load, orders_of
 from consensus_lab.kernel import Process
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import in_browser, processor_time, rule_limit
-from consensus_lab.scenarios.user_modules import line_of
+from consensus_lab.scenarios.debugging import breakpoints
+from consensus_lab.scenarios.time_limit import in_browser, processor_time, rule_limit, time_limit
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_modules import line_of, load_module
 from consensus_lab.sim.coverage import Coverage, watcher
 from consensus_lab.sim.trace_files import Filing, filing
 
@@ -382,3 +385,149 @@ def headline(excinfo: pytest.ExceptionInfo[BaseException]) -> str:
     if isinstance(excinfo.value, AssertionError | pytest.fail.Exception):
         return str(excinfo.value)
     return f"{excinfo.typename}: {excinfo.value}"
+
+
+# -- the failing case --------------------------------------------------------------------------------------------------
+# The part of the grader's pytest plugin that prepares ``grade --again``, and points to it.
+
+SKIPPED = (
+    "Grading skips the breakpoint in {file}, line {line}. To stop there, add --again to grade, or press d in learn."
+)
+NO_DEBUGGER = "The breakpoint in {file}, line {line}, was skipped: this page has no debugger. Use print() instead."
+
+
+class Cases:
+    """Skips breakpoints, so that they change no mark. If it `stores`, it keeps the case that a report shows first."""
+
+    def __init__(self, write: Callable[..., None], *, stores: bool) -> None:
+        self._write, self._stores = write, stores and not in_browser()
+        self._ranks: dict[str, int] = {}  # by exercise: 1 after a failure, 2 after that of a promise
+        self._has_warned = False
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_protocol(self) -> Iterator[None]:
+        with breakpoints(self._skip), pytest.MonkeyPatch.context() as patch:
+            patch.setattr(pdb, "set_trace", sys.breakpointhook)
+            return (yield)
+
+    def _skip(self, frame: FrameType) -> None:
+        if not self._has_warned:
+            self._has_warned, place = True, {"file": Path(frame.f_code.co_filename).name, "line": frame.f_lineno}
+            self._write(warning=tr(NO_DEBUGGER, **place) if in_browser() else tr(SKIPPED, **place))
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_makereport(self, item: pytest.Function, call: pytest.CallInfo[None]) -> None:
+        if not self._stores or call.when != "call" or not call.excinfo or call.excinfo.type in (NotWritten, NotJudged):
+            return
+        from consensus_lab.grading.failing_case import store
+
+        name, option = getattr(item.cls, "__name__", "").removeprefix("Test"), item.config.option
+        rank = 1 + (call.excinfo.type is Refuted and is_promise(item))
+        if rank > self._ranks.get(name, 0):
+            self._ranks[name], path = rank, Path(option.lab_traces, f"{name}.case")
+            store(path, Path(option.lab_exercise), item.nodeid, item.module, call.excinfo.value)
+
+
+# -- submission --------------------------------------------------------------------------------------------------------
+# The student's file as a test is given it: loaded within a time limit, with its classes as attributes.
+
+LOADING = 2.0  # seconds of processor time to import the file: fewer than process_limits.SPAN
+NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
+NO_FILE = (
+    "This stage needs your file of the lesson {lesson}. Keep that lesson's folder beside this one, or put a copy of "
+    "its exercise.py into this folder, as {name}."
+)
+NO_WORK = 'This stage needs your file of the lesson {lesson}. Write it on the page of that lesson, or "Open" it there.'
+
+
+class NoClass(AssertionError):
+    """A test asks for a class that the file does not have."""
+
+    def __init__(self, path: Path, kind: str, advice: str = "") -> None:
+        super().__init__(tr(NO_CLASS, file=path.name, kind=kind) + advice)
+        self.kind = kind
+
+
+class NoRule(AssertionError):
+    """The class of an exercise lacks the method that the student is to write."""
+
+
+class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
+    """The file raises an error when it is run."""
+
+
+@dataclass(frozen=True)
+class Submission:
+    """The exercise.py being tested: its classes and functions by name, as attributes."""
+
+    path: Path
+    module: Any
+    on_load: Callable[[ModuleType], None] = lambda module: None  # is given each file of another lesson
+    orders: Orders = field(default_factory=Orders)
+
+    def __getattr__(self, name: str) -> Any:
+        found = getattr(self.module, name, None)
+        if isinstance(found, type | FunctionType):
+            return found
+        raise NoClass(self.path, name, self._how_to_reset(name))
+
+    def require_rules(self, exercise: str) -> None:
+        """Fail if the class only inherits a rule, because then the library's rule would pass the tests in its place.
+
+        The class is asked, and not its text, so a rule may come from a mixin or an assignment of the student's.
+        """
+        __tracebackhide__ = True
+        kind, rules = getattr(self.module, exercise, None), self.orders.rules.get(exercise, [])
+        if not isinstance(kind, type) or exercise not in self.orders.bases:
+            return  # a test notices by itself that there is nothing to call
+        base = self.orders.bases[exercise].partition(":")[2]
+        written = takewhile(lambda each: each.__name__ != base or each.__module__ == self.module.__name__, kind.__mro__)
+        own = {name for each in written for name in vars(each)}
+        for rule in rules:
+            if rule not in own:
+                raise NoRule(missing_rule(kind, rule, sorted(own.difference(rules))))
+
+    def _how_to_reset(self, name: str) -> str:
+        """The command has a line of its own, so that a narrow terminal does not break it."""
+        if in_browser():
+            return " " + tr('"Reset" in the menu puts it back')
+        if not self.orders.rules.get(name):
+            return ""  # a project can only be reset as a whole
+        command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {list(self.orders.rules).index(name) + 1}"
+        return f"\n  {tr('This command puts it back:')}\n  {command}"
+
+    def of_lesson(self, lesson: str) -> Submission:
+        """The student's file of another lesson, which a project names in ``USES``."""
+        path = used_file(self.path, lesson)
+        if path is None and in_browser():
+            raise NotWritten(tr(NO_WORK, lesson=lesson))
+        if path is None:
+            raise NotWritten(tr(NO_FILE, lesson=lesson, name=handed_in_as(lesson)))
+        self.on_load(module := load(path))
+        return Submission(path, module, self.on_load)
+
+
+def orders_of(path: Path) -> Orders:
+    """What the lesson of this file asks for, when plain pytest runs without a grader to say so."""
+    try:
+        return orders_for(lesson_of(path))
+    except BadInput:
+        return Orders()
+
+
+def load(path: Path) -> ModuleType:
+    """Run the file. If that fails, the test fails with a sentence."""
+    if error := why_it_does_not_load(path):
+        raise Unloadable(str(error), pytrace=False) from error
+    return load_module(path)
+
+
+@cache
+def why_it_does_not_load(path: Path) -> BadInput | None:
+    """The problem with the file, if any. It is computed only once, because it may take LOADING seconds."""
+    try:
+        with time_limit(LOADING):
+            load_module(path)
+    except BadInput as error:
+        return error
+    return None

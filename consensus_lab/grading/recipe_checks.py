@@ -17,7 +17,7 @@ from consensus_lab.kernel.invariant import View
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.zookeeper.simulation import cast
-from consensus_lab.zookeeper.simulation.claims import clients_of
+from consensus_lab.zookeeper.simulation.invariants import clients_of
 
 CALM = "run for 60 s"
 LIBRARY = "consensus_lab."

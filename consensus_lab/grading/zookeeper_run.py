@@ -15,14 +15,13 @@ from consensus_lab.board.sentences import of_faults
 from consensus_lab.grading.promises.recipes.run import METHODS, READS, WRITES, brief
 from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.picture import Event, Names
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Event, Names
 from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.step_sentences import opening
 from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.board.reading import client_names, now, server_of
+from consensus_lab.zookeeper.simulation.board.reading import client_names, error_of, now, quoted, reason, server_of
 from consensus_lab.zookeeper.simulation.board.sentences import of_clients
-from consensus_lab.zookeeper.simulation.board.words import error_of, quoted, reason
 from consensus_lab.zookeeper.simulation.cast import SERVER
 
 LAST_LINES, EARLIER_CAUSES, MOST_NODES, MOST_NAMES = 12, 6, 6, 4

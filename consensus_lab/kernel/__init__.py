@@ -6,11 +6,10 @@ Casts, invariants and the text notation are here, too, because protocols use the
 """
 
 from consensus_lab.kernel.cast import CLIENT, Cast, Links
-from consensus_lab.kernel.context import Context
-from consensus_lab.kernel.cost import Cost
-from consensus_lab.kernel.effect import (
+from consensus_lab.kernel.context import (
     Append,
     CancelTimer,
+    Context,
     Decide,
     Effect,
     Force,
@@ -18,6 +17,7 @@ from consensus_lab.kernel.effect import (
     Send,
     SetTimer,
 )
+from consensus_lab.kernel.cost import Cost
 from consensus_lab.kernel.invariant import Decision, Invariant, View, Violation, invariant, summary
 from consensus_lab.kernel.message import Address, Disconnected, Recovered, Start, message
 from consensus_lab.kernel.node import Node

@@ -16,8 +16,8 @@ from types import FrameType, FunctionType
 from typing import Any
 from urllib.parse import quote, unquote
 
+from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.kernel.context import Context
-from consensus_lab.kernel.installed import PROTOCOLS, offered
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.invariant import Invariant
 from consensus_lab.kernel.message import Address

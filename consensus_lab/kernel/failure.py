@@ -15,10 +15,10 @@ from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.harmless import shortened
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process, Rule
+from consensus_lab.language.escaping import shortened
 
 SENDING = {"send", "broadcast"}
 """The methods of a context that take an address."""

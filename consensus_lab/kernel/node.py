@@ -11,11 +11,10 @@ them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Any
+from collections.abc import Iterable, Sequence
+from typing import Any, Protocol
 
-from consensus_lab.kernel.context import Context
-from consensus_lab.kernel.effect import Append, Decide, Effect, Force, Send
+from consensus_lab.kernel.context import Append, Context, Decide, Effect, Force, Send
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process, Rule
 
@@ -115,3 +114,28 @@ class Node:
 def leaves_the_node(effect: Effect) -> bool:
     """Whether others may rely on this effect, so that it must wait for the disk. Eager messages need not."""
     return type(effect) is Decide or (type(effect) is Send and not effect.eager)
+
+
+# -- the host ----------------------------------------------------------------------------------------------------------
+# What a node's host must provide: a bus, a clock and a journal. `sim` and `net` implement them.
+#
+# A protocol does not use these classes; it uses its Context. The tests in tests/conformance run the same cases on the
+# simulator and on the real network.
+
+
+class Bus(Protocol):
+    """Carries messages. It may lose or delay them, and reorder them unless the links are FIFO; it never changes one."""
+
+    def send(self, sender: Address, to: Address, message: Any) -> None: ...
+
+
+class Clock(Protocol):
+    """Delivers a timer to its owner `low` to `high` seconds from now, never earlier."""
+
+    def arm(self, owner: Address, timer: Any, low: float, high: float) -> None: ...
+
+
+class Journal(Protocol):
+    """Makes records durable: after `commit` returns, a crash cannot lose them."""
+
+    def commit(self, records: Sequence[Any]) -> None: ...

@@ -17,9 +17,9 @@ from functools import cache
 from types import ModuleType
 from typing import Any
 
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of, is_hashable
-from consensus_lab.kernel.typed_text import QUOTED
+from consensus_lab.language.bad_input import cited
+from consensus_lab.language.typed_text import QUOTED
 
 Vocabulary = Mapping[str, type]
 CONSTANTS = {"None": None, "True": True, "False": False, "∅": None, "inf": math.inf, "nan": math.nan}

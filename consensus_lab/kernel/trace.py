@@ -12,12 +12,12 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from consensus_lab.kernel.bad_input import BadInput, cited
 from consensus_lab.kernel.cast import Cast, cast_words, protocol_reference
-from consensus_lab.kernel.effect import Append, CancelTimer, Decide, Effect, Force, Note, Send, SetTimer
+from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Note, Send, SetTimer
 from consensus_lab.kernel.message import value
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.typed_text import QUOTED, key_of, newer, plain, plain_if_edited, version_in
+from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.typed_text import QUOTED, key_of, newer, plain, plain_if_edited, version_in
 
 VERSION = 1
 FORMAT = f"consensus-lab trace {VERSION}"

@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 
-from consensus_lab.kernel.installed import PROTOCOLS, file_of, offered
+from consensus_lab.installation import PROTOCOLS, file_of, offered
 from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import speak
 

@@ -27,7 +27,7 @@ from pathlib import Path
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.kernel.typed_text import key_of, plain
+from consensus_lab.language.typed_text import key_of, plain
 from consensus_lab.scenarios.catalogue import make_cast, scenario_path
 from consensus_lab.scenarios.script import header_of
 

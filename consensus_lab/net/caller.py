@@ -8,8 +8,7 @@ from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.net.errors import FrameError, NetError
-from consensus_lab.net.framing import Frames, framed
-from consensus_lab.net.hello import LONGEST, Hello
+from consensus_lab.net.framing import LONGEST_HELLO, Frames, Hello, framed
 from consensus_lab.net.ports import HOST
 from consensus_lab.net.tcp_bus import TcpNetwork
 
@@ -46,9 +45,9 @@ class Caller:
         Hello.decode(self._first_frame()).check(own, self._to)
 
     def _first_frame(self) -> bytearray:
-        frames = Frames(LONGEST)
+        frames = Frames(LONGEST_HELLO)
         try:
-            while data := self._socket.recv(LONGEST):
+            while data := self._socket.recv(LONGEST_HELLO):
                 for content in frames.feed(data):
                     return content
         except OSError as error:

@@ -24,7 +24,7 @@ class Ring:
 
 
 class LoopClock:
-    """The timers of one node (a `kernel.bus.Clock`). Two timers are the same if their class and value are equal."""
+    """The timers of one node (a `kernel.node.Clock`). Two timers are the same if their class and value are equal."""
 
     def __init__(self, ring: Callable[[Ring], None]) -> None:
         self._ring = ring

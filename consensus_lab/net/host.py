@@ -26,7 +26,7 @@ from consensus_lab.kernel import (
     SetTimer,
     Start,
 )
-from consensus_lab.kernel import bus as ports
+from consensus_lab.kernel import node as ports
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import describe_failure
 from consensus_lab.kernel.notation import render

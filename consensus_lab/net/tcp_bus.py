@@ -12,18 +12,78 @@ import os
 import random
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
 
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Links, Recovered, Start
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.codec import Codec
-from consensus_lab.net.connection import Connection
-from consensus_lab.net.errors import FrameError, ListenError
+from consensus_lab.net.errors import FrameError, ListenError, MalformedError
 from consensus_lab.net.events import Connected, Lost, Refused, Report, silent
-from consensus_lab.net.framing import LONGEST, fitting
-from consensus_lab.net.hello import Hello
-from consensus_lab.net.link import MOST_WAITING, Link
+from consensus_lab.net.framing import LONGEST, LONGEST_HELLO, Frames, Hello, fitting, framed, framed_lines
 from consensus_lab.net.ports import HOST
+
+# -- link --------------------------------------------------------------------------------------------------------------
+# The messages that wait for one peer, over several connections.
+#
+# A BAG link may keep a message for the next connection. A FIFO link loses its messages with the connection, and sends
+# nothing more until the process knows of the loss. Otherwise the peer could receive later messages without the lost
+# ones.
+
+MOST_WAITING = 64 * 1024 * 1024
+"""The most bytes that wait for one peer, and again in its socket. A slower peer is disconnected to save memory."""
+
+
+class Link:
+    """The link to one peer."""
+
+    def __init__(self, peer: Address, kind: Links, most_waiting: int = MOST_WAITING) -> None:
+        self.peer = peer
+        self.kind = kind
+        self.connection: Connection | None = None
+        self.untold = 0  # lost connections that the process does not know of yet
+        self._most = most_waiting
+        self._life = ""  # of the peer, at its last connection
+        self._outbox: list[bytes] = []
+        self._size = 0
+
+    def put(self, line: bytes) -> bool:
+        """Add a message for the peer. Returns False if too many bytes wait."""
+        if not self.untold:  # else the message is lost, too
+            self._outbox.append(line)
+            self._size += len(line)
+        return self._size <= self._most
+
+    def flush(self) -> bool:
+        """Send all waiting messages in one frame. Returns False if the peer is too slow."""
+        if self._outbox and self.connection is not None:
+            self.connection.transport.write(framed_lines(self._outbox))
+            self.clear()
+            return self.connection.transport.get_write_buffer_size() <= self._most
+        return True
+
+    def adopt(self, connection: Connection, life: str) -> None:
+        """Use this connection. A FIFO link first forgets the messages for a peer that has restarted."""
+        if self.kind is Links.FIFO and self._life not in ("", life):
+            self.clear()
+        self.connection = connection
+        self._life = life
+        self.flush()
+
+    def drop(self) -> None:
+        """The connection is lost, with the messages on their way."""
+        if self.connection is not None:
+            self.connection.transport.abort()
+            self.connection = None
+        if self.kind is Links.FIFO:
+            self.clear()
+            self.untold += 1
+
+    def clear(self) -> None:
+        self._outbox.clear()
+        self._size = 0
+
+
+# -- tcp bus -----------------------------------------------------------------------------------------------------------
 
 FIRST_RETRY, LAST_RETRY = 0.02, 0.5  # seconds between two attempts to connect; doubled each time, with some randomness
 OWN = frozenset({Start, Recovered, Disconnected})  # messages that only a node's own host may send
@@ -48,7 +108,7 @@ class TcpNetwork:
 
 
 class TcpBus:
-    """The bus of one node (a `kernel.bus.Bus`). Messages leave at the next `flush`."""
+    """The bus of one node (a `kernel.node.Bus`). Messages leave at the next `flush`."""
 
     def __init__(
         self,
@@ -214,3 +274,90 @@ class TcpBus:
 
 
 Network = TcpNetwork  # the name in version 0.1.0
+
+
+# -- connection --------------------------------------------------------------------------------------------------------
+# One TCP connection: first a hello in each direction, then frames with messages, one on each line.
+
+HELLO_WITHIN = 5.0  # seconds
+
+
+class Owner(Protocol):
+    """The owner of connections: the bus."""
+
+    codec: Codec
+    longest: int
+
+    def opened(self, connection: Connection) -> None: ...
+    def hello_for(self, peer: Address) -> Hello: ...
+    def greeted(self, connection: Connection, hello: Hello) -> None:
+        """A valid hello has come. Raises FrameError for an unknown peer."""
+        ...
+
+    def received(self, peer: Address, messages: Iterable[Any]) -> None:
+        """Messages that arrived together. Raises FrameError for a message that a peer must not send."""
+        ...
+
+    def refused(self, connection: Connection, reason: str) -> None: ...
+    def closed(self, connection: Connection) -> None: ...
+
+
+class Connection(asyncio.Protocol):
+    """One end of a connection. `expected`: the peer that we called; None if the peer called us."""
+
+    transport: asyncio.Transport
+
+    def __init__(self, owner: Owner, expected: Address | None = None) -> None:
+        self.owner = owner
+        self.expected = expected
+        self.peer: Address | None = None
+        self.gone: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._frames = Frames(LONGEST_HELLO)
+
+    # -- what asyncio calls ----------------------------------------------------------------------------------------
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        self.owner.opened(self)
+        loop = asyncio.get_running_loop()
+        self._patience = loop.call_later(HELLO_WITHIN, self.refuse, f"no hello came within {HELLO_WITHIN:g} s")
+        if self.expected is not None:
+            self._greet(self.expected)
+
+    def data_received(self, data: bytes) -> None:
+        try:
+            for content in self._frames.feed(data):
+                if self.peer is None:
+                    self._take_hello(Hello.decode(content))
+                else:
+                    self.owner.received(self.peer, self.owner.codec.decode_lines(content))
+        except MalformedError as error:
+            self.refuse(str(error))
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self._patience.cancel()
+        self.owner.closed(self)
+        if not self.gone.done():
+            self.gone.set_result(None)
+
+    # -- hello, then messages --------------------------------------------------------------------------------------
+
+    def _greet(self, peer: Address) -> None:
+        self.transport.write(framed(self.owner.hello_for(peer).encode()))
+
+    def _take_hello(self, hello: Hello) -> None:
+        if self.expected is None:
+            self._greet(hello.sender)  # also to a peer that we refuse, so that both ends can report the reason
+        hello.check(self.owner.hello_for(hello.sender), self.expected)
+        self.peer = hello.sender
+        self._patience.cancel()
+        self._frames.longest = self.owner.longest
+        self.owner.greeted(self, hello)
+
+    # -- leaving ---------------------------------------------------------------------------------------------------
+
+    def refuse(self, reason: str) -> None:
+        """Close this connection after an invalid message, or after a time without messages."""
+        if not self.transport.is_closing():
+            self.transport.close()
+            self.owner.refused(self, reason)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import cycle, islice, repeat, zip_longest
 from random import Random
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems import commit, foundations, paxos, zab
 from consensus_lab.problems.problem import UNEVEN, Problem

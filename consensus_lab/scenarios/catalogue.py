@@ -19,10 +19,10 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import SHIPPED, YES_OR_NO, protocol_reference, unquoted
 from consensus_lab.kernel.client import Call
-from consensus_lab.kernel.installed import PROTOCOLS, offered
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import Vocabulary, vocabulary
 from consensus_lab.scenarios.descriptor import built_in, descriptor, descriptors

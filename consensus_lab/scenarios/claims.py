@@ -7,9 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, fields
 from typing import Any
 
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.short_forms import means
+from consensus_lab.language.bad_input import cited
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import World
 

@@ -9,7 +9,7 @@ from typing import Any
 from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND, BadText, Header, Record, StepLine
-from consensus_lab.kernel.typed_text import newer
+from consensus_lab.language.typed_text import newer
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
 from consensus_lab.sim import World, WorldStep

@@ -14,7 +14,7 @@ from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.cast import unquoted
 from consensus_lab.kernel.notation import parts_of, same_values
 from consensus_lab.kernel.trace import BadText, Record, StepLine, read
-from consensus_lab.kernel.typed_text import version_in
+from consensus_lab.language.typed_text import version_in
 from consensus_lab.scenarios.catalogue import make_cast, words_of
 from consensus_lab.scenarios.export import JSON_FORMAT, read_export
 from consensus_lab.scenarios.scenario import Scenario

@@ -6,16 +6,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.harmless import one_line
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
+from consensus_lab.language.escaping import one_line
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.folds import Fold
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World, WorldStep
-from consensus_lab.sim.claim_checker import ClaimChecker
+from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.trace_files import portable
 
 FILE = '''"""{title}
@@ -95,7 +95,7 @@ def _head(title: str, start: World, folder: Path, board: str) -> Iterator[str]:
 def _lines(
     start: World, steps: Sequence[WorldStep], narration: Mapping[int, Sequence[str]], folds: Mapping[int, Fold]
 ) -> Iterator[str]:
-    checker, violated = ClaimChecker(start.cast), set[str]()
+    checker, violated = InvariantChecker(start.cast), set[str]()
     for number, world in enumerate([start, *(step.world for step in steps)]):
         names = [violation.invariant.name for violation in checker.violations(world)]
         yield from (f"expect violated {name}" for name in names if name not in violated)

@@ -17,7 +17,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Header, header_for
-from consensus_lab.kernel.typed_text import version_in
+from consensus_lab.language.typed_text import version_in
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_name, scenario_path, words_of
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.folds import Fold

@@ -12,7 +12,7 @@
 
 A step is narration (``>``), a choice, ``run``, ``expect``, a question (`polls`), or a word on the rounds (`folds`).
 ``#`` at the beginning or after a blank starts a remark.
-Letter case, blanks and the signs that editors write for ``->`` and ``:`` make no difference (`kernel.typed_text`).
+Letter case, blanks and the signs that editors write for ``->`` and ``:`` make no difference (`language.typed_text`).
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.trace import BadText, read_parameters
-from consensus_lab.kernel.typed_text import key_of, plain, prose
+from consensus_lab.language.bad_input import cited
+from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios import folds
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.claims import BadClaim, read_claim

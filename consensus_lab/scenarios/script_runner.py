@@ -14,8 +14,8 @@ from consensus_lab.scenarios.folds import DETAILS, Fold
 from consensus_lab.scenarios.polls import Poll, read_poll
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
-from consensus_lab.sim.claim_checker import ClaimChecker
 from consensus_lab.sim.coverage import watched
+from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Picker, steps_of
 from consensus_lab.sim.reading import read_choice
 
@@ -62,7 +62,7 @@ class Stage:
         self.highlighted: int | None = None  # the number of steps at the round that tells the story best
         self.violations: list[tuple[int, Violation]] = []  # (index of the first step that led to it, or -1; what)
         self.announced: set[str] = set()  # invariants that the script expects to be violated
-        self._checker = ClaimChecker(self.cast)
+        self._checker = InvariantChecker(self.cast)
         self._judge()
 
     @property

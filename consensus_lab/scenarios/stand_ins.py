@@ -1,7 +1,8 @@
 """A cast in which one node runs its rules, and all others only say what they are told to say.
 
-The grader tries a rule in this way (`grading.promises.alone`), and its trace must open on the screen like any other.
-So every cast takes two more parameters: ``alone=a1`` names the node, and ``given`` holds fields that it starts with.
+The grader tries a rule in this way (`grading.promises.single_node`), and its trace must open on the screen like any
+other. So every cast takes two more parameters: ``alone=a1`` names the node, and ``given`` holds fields that it starts
+with.
 """
 
 from __future__ import annotations

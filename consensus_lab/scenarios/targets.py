@@ -18,9 +18,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import quoted
-from consensus_lab.kernel.installed import PROTOCOLS, offered
 from consensus_lab.scenarios.catalogue import (
     INTERFACES,
     RECIPE,

@@ -6,7 +6,7 @@ import codecs
 import re
 from pathlib import Path
 
-from consensus_lab.kernel.bad_input import BadInput as BadInput
+from consensus_lab.language.bad_input import BadInput as BadInput
 
 MARKS = (
     (codecs.BOM_UTF8, "utf-8-sig"),

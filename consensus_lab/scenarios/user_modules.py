@@ -21,9 +21,9 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.kernel.bad_input import BadInput, cited
 from consensus_lab.kernel.cast import SHIPPED, quoted, unquoted
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.scenarios.returned_values import check_returned_values
 from consensus_lab.scenarios.user_files import python_source
 

@@ -19,11 +19,11 @@ from consensus_lab.kernel import (
 )
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
-from consensus_lab.kernel.lazy_copy import completed, lazy_copy
 from consensus_lab.kernel.message import maker
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim.choice import RuleFailed
+from consensus_lab.sim.lazy_copy import completed, lazy_copy
 from consensus_lab.sim.machine import Armed, Disk, Machine, Timers, microseconds, without
 from consensus_lab.sim.network import BAG, Envelope
 

@@ -6,17 +6,23 @@ A picker's choice depends on the world alone. So to go back and forward again gi
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property, partial
+from itertools import islice
 from typing import Protocol
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.notation import Vocabulary
-from consensus_lab.kernel.trace import StepLine
+from consensus_lab.kernel.trace import MICROSECOND, StepLine
+from consensus_lab.sim.chance import Chance, Distribution
 from consensus_lab.sim.choice import Choice, Impossible, RuleFailed
-from consensus_lab.sim.moves import Deliver, Fire, Sync, delivery, every_move, firing, syncing
+from consensus_lab.sim.conditions import CALM, Conditions
+from consensus_lab.sim.faults import Delay, Drop, Duplicate, Heal, Recover, Resume, every_fault
+from consensus_lab.sim.machine import Armed, Machine, microseconds
+from consensus_lab.sim.moves import Deliver, Fire, OfEnvelope, Submit, Sync, delivery, every_move, firing, syncing
+from consensus_lab.sim.network import FIFO, Cuts, Envelope
 from consensus_lab.sim.reading import BadChoice, read_choice
-from consensus_lab.sim.seeded import Seeded
 from consensus_lab.sim.world import Pick, World, WorldStep, WorldTrace
 
 __all__ = ["Diverged", "Human", "Picker", "Replay", "Rounds", "Seeded", "play", "steps_of"]
@@ -171,3 +177,246 @@ def deciders(cast: Cast) -> frozenset[Address]:
     except RuleFailed:
         return frozenset(cast.addresses)
     return frozenset(decision.node for world in (start, *ends) for decision in world.decisions)
+
+
+# -- seeded ------------------------------------------------------------------------------------------------------------
+# A random run that depends only on its seed, which determines all latencies and faults.
+#
+# The earliest event happens next. Most steps change one machine and a few messages. The next events of all others are
+# cached: machines and envelopes never change, and a world shares them with the one before it.
+
+SECOND = microseconds(1.0)
+Event = tuple[int, int, int, int, Choice | Envelope | None]
+"""When it is due in microseconds, its serial number, its rank, the place of its node, and what happens or arrives then.
+
+The smallest comes first. No two events of a world have the first four parts in common, so choices are never compared.
+"""
+ARRIVAL, OF_MACHINE, REPAIR, REQUEST = range(4)
+"""Ranks: which of two events comes first if they are due at the same time, and neither has a serial number."""
+NEVER: Event = (1 << 128, 0, 0, 0, None)
+_pick = partial(tuple.__new__, Pick)
+"""Makes a Pick from a pair in half of the time."""
+
+
+@dataclass
+class Seeded:
+    """Plays in virtual time.
+
+    The seed draws how long each message, disk and timer takes, and the earliest event happens next.
+    """
+
+    seed: int
+    conditions: Conditions = CALM
+    unasked: tuple[tuple[Address, object], ...] = ()  # requests of the cast that it does not submit
+
+    def __post_init__(self) -> None:
+        self.chance = Chance(self.seed)
+        self._begin()
+
+    def _begin(self) -> None:
+        """Delete what was computed for other conditions."""
+        self._cached_for = self.conditions
+        on, per_step = self.conditions, dict(self.conditions.per_step)
+        self._strikes = self.chance.odds(per_step) if any(per_step.values()) else None  # by step
+        per_message = {"loss": on.loss, "delay": on.delay, "duplicate": on.duplication}
+        self._harm = self.chance.odds(per_message) if any(per_message.values()) else None  # by serial number
+        self._units: dict[str, Callable[[int], float]] = {}  # by purpose
+        self._latencies, self._waits = self.chance.many("latency"), self.chance.many("timer")  # by serial number
+        self._arrivals: dict[int, Event] = {}  # by the id of the envelope, which the event keeps alive
+        self._timers: dict[int, tuple[Armed, Event]] = {}  # by serial number: when it fires
+        self._machines: dict[Address, Machine] = {}  # those of the world before
+        self._places: dict[Address, int] = {}
+        self._events: dict[Address | None, Event] = {None: NEVER}  # the next event of each machine that has one
+        self._actor: Address | None = None  # of the last pick: mostly only its machine has changed since
+        self._healed: tuple[Cuts, Event] = ((), NEVER)  # the first repair of these links
+
+    def pick(self, world: World) -> Pick | None:
+        """The next event, or a fault."""
+        if self._cached_for is not self.conditions:
+            self._begin()
+        struck = self._strikes and self._strikes.of(world.steps)
+        if struck and not self._spent(world):
+            strike = self._fault(world, struck)
+            if strike is not None:
+                return Pick(strike, world.now)
+        due, _, _, _, what = self._next_arrival(world, self._next_other(world))
+        if what is None:
+            return None
+        if isinstance(what, Envelope):
+            choice, self._actor = self._delivery(world, what), what.to
+        else:
+            choice, self._actor = what, what.actor
+        return _pick((choice, due if due > world.now else world.now))
+
+    @cached_property
+    def calm(self) -> Seeded:
+        """A picker with the same latencies and clocks, under which nothing fails or is repaired by itself."""
+        on = self.conditions
+        calm = Conditions(on.latency, on.disk, slow=on.slow, clocks=on.clocks)
+        return self if calm == on else Seeded(self.seed, calm, self.unasked)
+
+    def agenda(self, world: World) -> list[tuple[int, Choice]]:
+        """The messages that can arrive or are lost, and each node's write and first timer, by the time they are due."""
+        network, events = world.network, list[Event]()
+        for sent in network.next_ones():
+            if not (world.machines[sent.to].paused or (network.links is FIFO and network.is_cut(sent.link))):
+                events.append(self._arrivals.get(id(sent)) or self._arrives(sent))
+        for place, (address, machine) in enumerate(world.machines.items()):
+            if machine.running and machine.unwritten:
+                events.append(self._written(address, machine, place))
+            if machine.running and machine.timers:
+                events.append(self._first_timer(address, machine, place, NEVER))
+        due = ((event[0], event[4]) for event in sorted(events))
+        return [(at, self._delivery(world, what) if isinstance(what, Envelope) else what) for at, what in due if what]
+
+    # -- what is due when ------------------------------------------------------------------------------------------
+
+    def _next_arrival(self, world: World, first: Event) -> Event:
+        """The next arrival of a message that need not wait, if it is before `first`. Otherwise `first`."""
+        network, arrivals = world.network, self._arrivals
+        for envelope in network.next_ones():
+            event = arrivals.get(id(envelope)) or self._arrives(envelope)
+            if event < first:
+                machine = world.machines[envelope.to]
+                held = network.cuts and network.links is FIFO and network.is_cut(envelope.link)  # elsewhere it is lost
+                if not held and not (machine.paused and machine.node is not None):
+                    first = event
+        return first
+
+    def _arrives(self, envelope: Envelope) -> Event:
+        latency = round(self.conditions.latency.seconds(self._latencies[envelope.serial]) * MICROSECOND)
+        if self.conditions.slow:
+            latency = round(latency * self.conditions.slow.get(envelope.to, 1.0))
+        due = envelope.sent + latency + envelope.delays * SECOND
+        event = self._arrivals[id(envelope)] = due, envelope.serial, ARRIVAL, 0, envelope
+        return event
+
+    def _next_other(self, world: World) -> Event:
+        """The next event of all machines, links and clients."""
+        machines, actor = world.machines, self._actor
+        if actor is not None and actor in machines and actor in self._machines:
+            self._look_at(actor, machines[actor])
+        if machines != self._machines:  # this passes over the same objects at once
+            self._look_at_all(machines)
+        first = min(self._events.values())
+        cuts = world.network.cuts
+        if cuts:
+            if self._healed[0] is not cuts:
+                self._healed = cuts, min(self._of_links(cuts, len(machines)), default=NEVER)
+            first = min(first, self._healed[1])
+        return min([first, *self._of_clients(world)]) if world.requests else first
+
+    def _of_links(self, cuts: Cuts, place: int) -> Iterator[Event]:
+        """The repairs of links. Their places follow those of the nodes."""
+        if self.conditions.outage is not None:
+            for number, ((sender, to), since) in enumerate(cuts, place):
+                outage = self.draw(f"heal {sender} {to}", since, self.conditions.outage)
+                yield since + outage, 0, REPAIR, number, Heal(sender, to)
+
+    def _of_clients(self, world: World) -> Iterator[Event]:
+        """The next request to a node that is running."""
+        waiting = (each for each in world.requests if world.machines[each[0]].running and each not in self.unasked)
+        yield from ((world.now, 0, REQUEST, 0, Submit(to, request)) for to, request in islice(waiting, 1))
+
+    def _look_at_all(self, machines: Mapping[Address, Machine]) -> None:
+        """Find the next events of all machines that have changed."""
+        if [*machines] != [*self._places]:
+            self._machines, self._events = {}, {None: NEVER}
+            self._places = {address: place for place, address in enumerate(machines)}
+        for address, machine in machines.items():
+            if machine is not self._machines.get(address):
+                self._look_at(address, machine)
+
+    def _look_at(self, address: Address, machine: Machine) -> None:
+        """Find the next event of a machine that has changed."""
+        self._machines[address] = machine
+        node = machine.node
+        if machine.timers or node is None or node.unwritten or machine.paused:
+            self._events[address] = self._next_of(address, machine, self._places[address])
+        elif address in self._events:
+            del self._events[address]
+
+    def _next_of(self, address: Address, machine: Machine, place: int) -> Event:
+        """The first thing that one machine waits for: its disk or a timer, or its repair."""
+        if machine.node is None or machine.paused:
+            if self.conditions.outage is None:
+                return NEVER
+            repair = Resume(address) if machine.up else Recover(address)
+            outage = self.draw(f"mend {address}", machine.since, self.conditions.outage)
+            return machine.since + outage, 0, REPAIR, place, repair
+        first = self._written(address, machine, place) if machine.node.unwritten else NEVER
+        return self._first_timer(address, machine, place, first) if machine.timers else first
+
+    def _written(self, address: Address, machine: Machine, place: int) -> Event:
+        slow = self.conditions.slow.get(address, 1.0)
+        latency = self.draw(f"disk {address}", len(machine.disk.records), self.conditions.disk)
+        return machine.dirty + round(latency * slow), 0, OF_MACHINE, place, syncing(address, 0)
+
+    def _first_timer(self, address: Address, machine: Machine, place: int, first: Event) -> Event:
+        for armed in machine.timers:
+            known = self._timers.get(armed.serial)
+            event = known[1] if known is not None and known[0] is armed else self._fires(address, armed, place)
+            if event < first:
+                first = event
+        return first
+
+    def _fires(self, address: Address, armed: Armed, place: int) -> Event:
+        drawn = armed.low
+        if armed.high > armed.low:
+            drawn += round((armed.high - armed.low) * self._waits[armed.serial])
+        clocks = self.conditions.clocks
+        due = armed.since + (round(drawn / clocks[address]) if address in clocks else drawn)
+        event = due, armed.serial, OF_MACHINE, place, firing(address, armed.timer)
+        self._timers[armed.serial] = armed, event
+        return event
+
+    def draw(self, what: str, serial: int, distribution: Distribution) -> int:
+        """A duration in microseconds, always the same for the same purpose."""
+        unit = self._units.get(what)
+        if unit is None:
+            unit = self._units[what] = self.chance.series(what)
+        return round(distribution.seconds(unit(serial)) * MICROSECOND)
+
+    # -- what goes wrong -------------------------------------------------------------------------------------------
+
+    def _delivery(self, world: World, arriving: Envelope) -> Choice:
+        """Deliver a message, or what happens to it instead: it is lost, repeated or delayed."""
+        three = (arriving.sender, arriving.to, arriving.message)
+        network = world.network
+        if world.machines[arriving.to].node is None or (network.cuts and network.is_cut(arriving.link)):
+            return Drop(*three)
+        may_fail = self._harm is not None and network.links is not FIFO
+        fault = self._message_fault(world, three) if may_fail else None
+        return fault(*three) if fault else delivery(*three)
+
+    def _message_fault(self, world: World, three: tuple[Address, Address, object]) -> type[OfEnvelope] | None:
+        if self._harm is None or self._spent(world):
+            return None
+        envelope = world.network.find(*three)  # of equal messages the oldest, which is the one that a choice means
+        assert envelope is not None
+        harm = self._harm.of(envelope.serial)
+        if not harm:
+            return None
+        if "loss" in harm:
+            return Drop
+        if envelope.copy or envelope.delays:
+            return None
+        if "delay" in harm:
+            return Delay
+        already = any(e.copy and e.message == envelope.message for e in world.network.on(envelope.link))
+        return None if already else Duplicate
+
+    def _fault(self, world: World, struck: Sequence[str]) -> Choice | None:
+        """The first of these kinds of faults that is possible."""
+        for verb in struck:
+            possible = list(every_fault(world, (verb,)))
+            if possible:
+                return possible[self.chance.below(len(possible), "which", world.steps)]
+        return None
+
+    def _spent(self, world: World) -> bool:
+        most = self.conditions.most_faults
+        return most is not None and world.faults >= most
+
+    def __str__(self) -> str:
+        return f"seeded {self.seed}"

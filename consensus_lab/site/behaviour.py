@@ -18,8 +18,8 @@ from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.coverage import received_by
 from consensus_lab.sim.machine import booted
 from consensus_lab.sim.pickers import Seeded, play
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import performed
+from consensus_lab.site.sources import BuildFailed
 
 STORMS = 220  # shared evenly among the casts that a protocol's scenarios have
 STORM_STEPS = 300

@@ -10,10 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, lessons
-from consensus_lab.kernel.extras import install_command
+from consensus_lab.installation import install_command
 from consensus_lab.site.book.printing import add_books, printer
 from consensus_lab.site.edition import CHINESE, add_edition, tag_pages
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, STYLE, style_sheet
 from consensus_lab.site.generators import blank_other_pages, mkdocs, zensical
 from consensus_lab.site.handouts import handout_pages, with_menu
@@ -24,7 +23,7 @@ from consensus_lab.site.pages import expand_pages
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.publishing.repository import fill_in_address
 from consensus_lab.site.settings import ANYWHERE, Addresses
-from consensus_lab.site.sources import REPOSITORY, SOURCES
+from consensus_lab.site.sources import REPOSITORY, SOURCES, BuildFailed
 from consensus_lab.site.workbench.data import write_lessons
 from consensus_lab.site.workbench.editor import add_editor
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from consensus_lab.site.front_matter import body_of, with_entry
+from consensus_lab.site.sources import body_of, with_entry
 
 LONGEST = 160
 """Search engines cut what is longer."""

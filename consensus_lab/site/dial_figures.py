@@ -10,14 +10,14 @@ from itertools import product
 from math import prod
 
 from consensus_lab.board.slide import Card, Frame, Scene, Slide
+from consensus_lab.board.style import well_formed
 from consensus_lab.board.svg import NARROW, WIDE, svg
-from consensus_lab.board.well_formed import well_formed
-from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import language
+from consensus_lab.presentation.picture import Board
 from consensus_lab.site import dials
 from consensus_lab.site.dials import Control, Dial
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script, with_stop
+from consensus_lab.site.sources import BuildFailed
 
 MOST = 100
 """Positions of one dial. Each is a run and two pictures in every language."""

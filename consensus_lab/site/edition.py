@@ -16,12 +16,12 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.catalogue import speaking, translations
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.site.figures import story
-from consensus_lab.site.front_matter import with_entry
 from consensus_lab.site.generators import blank_other_pages
 from consensus_lab.site.handouts import handout_pages, with_menu
 from consensus_lab.site.home import add_to_map
 from consensus_lab.site.lectures import add_lectures
 from consensus_lab.site.pages import expand_pages, stories_in
+from consensus_lab.site.sources import with_entry
 from consensus_lab.site.workbench.data import write_lessons
 
 CHINESE = "zh"

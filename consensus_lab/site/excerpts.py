@@ -14,7 +14,7 @@ from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 DOCSTRING = re.compile(r'^(?P<indent> +)""".*?"""$', re.MULTILINE | re.DOTALL)
 COLUMNS = 84

@@ -14,13 +14,13 @@ from consensus_lab.board.slide import Slide
 from consensus_lab.board.svg import NARROW, WIDE, picture, svg
 from consensus_lab.board.svg.export import export_deck
 from consensus_lab.board.svg.footer import draw_mark
-from consensus_lab.board.svg.style import rules, variables
+from consensus_lab.board.svg.shapes import rules, variables
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.scenario import Performance, load_scenario
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 FOLDER = "figures"
 STYLE = f"{FOLDER}/board.css"

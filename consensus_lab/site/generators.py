@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 
 def mkdocs(config: Path, target: Path, strict: bool = True) -> None:

@@ -13,13 +13,11 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lesson
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import with_numbers
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import anchor
-from consensus_lab.site.front_matter import body_of, metadata_of, with_entry
 from consensus_lab.site.guides import FENCED, whole_handout
 from consensus_lab.site.lectures import with_lectures
 from consensus_lab.site.page_frame import OPENING
-from consensus_lab.site.sources import SOURCES
+from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, with_entry
 
 RUNS = SOURCES / "lessons"
 PLACE = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)

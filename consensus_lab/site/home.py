@@ -12,9 +12,8 @@ from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.browser.cluster import SERVERS, after_clicks
 from consensus_lab.site.chapters import chapters, emblem, map_entries
 from consensus_lab.site.figures import FOLDER, rounds_script
-from consensus_lab.site.front_matter import metadata_of
 from consensus_lab.site.page_frame import lessons_of
-from consensus_lab.site.sources import SOURCES
+from consensus_lab.site.sources import SOURCES, metadata_of
 
 DEPTH = 3
 """So many clicks are ready. The page starts Python before they are used up."""

@@ -26,7 +26,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import PACKAGE, Lesson, course
 from consensus_lab.grading.promises import HYPOTHESIS
-from consensus_lab.kernel.installed import IN_BROWSER, PROTOCOLS, file_of, offered
+from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, languages, of_protocols, translations
 from consensus_lab.scenarios.descriptor import FILE, descriptor
 from consensus_lab.site.browser.worker import SENTENCES
@@ -51,7 +51,7 @@ NEEDED = (
 """What runs in the reader's browser."""
 FOR_LESSONS = (
     *("grading", "net", "exit_codes.py", "site/browser/grading"),
-    *("scenarios/on_tcp", "zookeeper/serve", "zookeeper/connect"),
+    *("on_tcp", "zookeeper/serve", "zookeeper/connect"),
 )
 """What only lessons load. Their tests import the real servers, even where those cannot run."""
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "recipes", "rules", "runs", "site")

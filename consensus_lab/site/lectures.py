@@ -19,9 +19,8 @@ from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.free.boards import free_boards, size_of
 from consensus_lab.site.descriptions import described
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, performed, playground
-from consensus_lab.site.front_matter import with_entry
+from consensus_lab.site.sources import BuildFailed, with_entry
 
 
 def page_of(name: str) -> str:

@@ -22,9 +22,8 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.site.chapters import above_title
-from consensus_lab.site.errors import BuildFailed
-from consensus_lab.site.front_matter import FRONT, body_of, metadata_of
 from consensus_lab.site.lectures import slides_links
+from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 OPENING = "<!-- opening -->"

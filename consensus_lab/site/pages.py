@@ -8,22 +8,18 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.client_api import api_reference
 from consensus_lab.site.descriptions import described
 from consensus_lab.site.dial_figures import dial_figure, dial_files
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import FOLDER, figure, figure_files, legend_script, playground, scenario_list
-from consensus_lab.site.front_matter import body_of, with_entry
 from consensus_lab.site.handouts import handout_titles
 from consensus_lab.site.home import cluster_figure, cluster_files, path_map
-from consensus_lab.site.linearizability import history_figure
 from consensus_lab.site.page_frame import framed
-from consensus_lab.site.promises import invariant_list, judged_history
-from consensus_lab.site.public_api import public_names
+from consensus_lab.site.promises import history_figure, invariant_list, judged_history
 from consensus_lab.site.recordings import recorded
-from consensus_lab.site.reference import cast_list, command_list, kernel_reference
+from consensus_lab.site.reference import api_reference, cast_list, command_list, kernel_reference, public_names
 from consensus_lab.site.shell_figure import shell_figure
+from consensus_lab.site.sources import BuildFailed, body_of, with_entry
 from consensus_lab.site.statechart import statechart
 from consensus_lab.site.tables.concurrency import concurrency_table
 from consensus_lab.site.tables.contrast import contrast_table

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from consensus_lab.analysis.histories import history_named
-from consensus_lab.check.linearizability import MODELS, judge, weaker
-from consensus_lab.check.linearizability.drawing import svg
+from html import escape
+
+from consensus_lab.analysis.histories import ServedHistory, history_named
+from consensus_lab.check.linearizability import MODELS, HistoryRuling, HistoryVerdict, Model, judge, minimise, weaker
+from consensus_lab.check.linearizability.drawing import svg, svg_of
 from consensus_lab.check.linearizability.history import History
-from consensus_lab.check.linearizability.timeline import timeline
+from consensus_lab.check.linearizability.timeline import as_text, drawn, timeline
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol
-from consensus_lab.site.linearizability import PAGES
+from consensus_lab.site.sources import SOURCES, BuildFailed
 
 
 def invariant_list(name: str) -> str:
@@ -39,3 +41,46 @@ def judged_history(name: str) -> str:
     picture = svg(timeline(history), "; ".join(f"{each.client}: {each}" for each in history))
     caption = f"<figcaption>{' '.join(marks)}</figcaption>"
     return f'<figure class="chart history judged" data-search-exclude>\n{picture}{caption}</figure>'
+
+
+# -- linearizability ---------------------------------------------------------------------------------------------------
+# Histories on a page: judged now, and drawn: what has no order, or all of it with the order that explains it.
+
+PAGES = SOURCES / "pages"
+
+
+def history_figure(name: str) -> str:
+    """A history's file beside the pages, or a scenario, as a picture and as text. Raises BuildFailed for no verdict."""
+    file = PAGES / name
+    found = history_named(str(file) if file.is_file() else name)
+    model = found.model if isinstance(found, ServedHistory) else MODELS[found.model](*found.initial)
+    verdict = judge(found.history, model)
+    if verdict.ruling is HistoryRuling.UNKNOWN:
+        raise BuildFailed(f"the history {name} is not settled: {verdict}")
+    picture, text = _violated(verdict, model) if verdict.offending else _explained(verdict, model)
+    command = f"consensus-lab linearizable {file.name if file.is_file() else name}"
+    link = f'<a href="{name}" download>{file.name}</a>'
+    invitation = tr("Judge it yourself with {file}:", file=link) if file.is_file() else tr("Judge it yourself:")
+    return "\n".join(
+        (
+            '<figure class="chart history" data-search-exclude>',
+            f"<figcaption><strong>{tr(verdict.ruling.value.capitalize())}.</strong></figcaption>",
+            picture,
+            '<details class="story-text"><summary>' + tr("The same as text") + "</summary>",
+            f"<pre>{escape(text)}</pre></details>",
+            f'<div class="story-command">{invitation} <code>{command}</code></div></figure>',
+        )
+    )
+
+
+def _violated(verdict: HistoryVerdict, model: Model) -> tuple[str, str]:
+    assert verdict.offending is not None
+    window = minimise(verdict.offending, model)
+    return svg_of(window), as_text(window)
+
+
+def _explained(verdict: HistoryVerdict, model: Model) -> tuple[str, str]:
+    orders = [f"{model.name_of(part.key)}: {', '.join(map(str, part.order))}" for part in verdict.parts]
+    shape = timeline([operation for part in verdict.parts for operation in part.operations])
+    text = "\n".join([*drawn(shape), "", tr("An order that explains it:"), *(f"  {order}" for order in orders)])
+    return svg(shape, f"{tr('An order that explains it:')} {'; '.join(orders)}"), text

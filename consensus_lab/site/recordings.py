@@ -22,8 +22,7 @@ from types import ModuleType
 from typing import Any
 
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.site.errors import BuildFailed
-from consensus_lab.site.sources import SOURCES
+from consensus_lab.site.sources import SOURCES, BuildFailed
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving, serving_together
 from consensus_lab.zookeeper.serve.explained import Piece, explain

@@ -11,8 +11,8 @@ import re
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.publishing.repository import public_address
+from consensus_lab.site.sources import BuildFailed
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 
 def shell_figure(name: str) -> str:

@@ -6,7 +6,6 @@
 from consensus_lab.sweep.campaign import ParallelCampaign
 from consensus_lab.sweep.engines import Engine, Pool, Serial
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.tally import Tally
-from consensus_lab.sweep.work import Batch, Done, Lost, Work
+from consensus_lab.sweep.work import Batch, Done, Lost, Tally, Work
 
 __all__ = ["Batch", "Done", "Engine", "Lost", "ParallelCampaign", "Pool", "Serial", "Sweep", "Tally", "Work"]

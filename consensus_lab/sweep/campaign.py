@@ -15,8 +15,7 @@ from math import inf
 
 from consensus_lab.check.fuzz import Campaign, Failure, Statistics
 from consensus_lab.sweep.engines import Engine
-from consensus_lab.sweep.tally import Row
-from consensus_lab.sweep.work import Batch, Done, Outcome, Work
+from consensus_lab.sweep.work import Batch, Done, Outcome, Row, Work
 
 SPAN = 100
 """The seeds in one range, after which a worker reports."""

@@ -22,7 +22,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
 from consensus_lab.sweep.submissions import Submissions
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.tally import Row
+from consensus_lab.sweep.work import Row
 
 MOST_FAILURES = 10
 Group = list[tuple[Row, Row]]  # students, each with the result of one exercise

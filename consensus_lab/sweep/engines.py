@@ -16,9 +16,8 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, ProcessP
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from consensus_lab.kernel.harmless import guard_streams
-from consensus_lab.sweep.tally import Row, Tally
-from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Work, perform
+from consensus_lab.language.escaping import guard_streams
+from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Row, Tally, Work, perform
 
 TRIES = 3
 """How often a batch may kill its worker until it is given up."""

@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from pathlib import Path
 
-from consensus_lab.kernel.harmless import one_line, shortened, spreadsheet_cell
+from consensus_lab.language.escaping import one_line, shortened, spreadsheet_cell
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.tally import Row, Tally
+from consensus_lab.sweep.work import Row, Tally
 
 FORMAT, VERSION = "consensus-lab-sweep", 1
 SHOWN = 20

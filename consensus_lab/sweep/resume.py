@@ -18,7 +18,7 @@ from consensus_lab.scenarios.remembered import json_object
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sweep.submissions import Submissions
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.tally import Row, Tally
+from consensus_lab.sweep.work import Row, Tally
 
 FORMAT, VERSION = "consensus-lab-results", 1
 HEADER = json.dumps({"format": FORMAT, "version": VERSION}) + "\n"

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from itertools import count, islice
 
 from consensus_lab.check.verdict import Ruling
 from consensus_lab.sweep.engines import Engine
 from consensus_lab.sweep.kinds import KINDS
-from consensus_lab.sweep.sizing import Sizer
-from consensus_lab.sweep.tally import Row, Tally
-from consensus_lab.sweep.work import Done, Item, Lost, Work
+from consensus_lab.sweep.work import Batch, Done, Item, Lost, Row, Tally, Work
 
 Tell = Callable[["Sweep"], None]
 
@@ -65,3 +64,36 @@ class Sweep:
             self.tally.counters[name] for name in (Ruling.UNDECIDED.value, Ruling.NOT_JUDGED.value, "unjudged")
         )
         return len(self.tally.failures) > sum(open_ended)
+
+
+# -- sizing ------------------------------------------------------------------------------------------------------------
+# Chooses the size of batches, so that sending a batch takes little time compared with doing it.
+
+LEAST = 0.05
+"""A batch with less work, in seconds, is too small: a cluster needs about 2 ms to send one."""
+AIM = 2 * LEAST
+MOST = 10_000
+"""The most items in a batch."""
+
+
+class Sizer:
+    """Cuts items into batches. The first has one item; the time of each batch decides the size of the next."""
+
+    def __init__(self, items: Iterable[Item], fixed: int | None = None) -> None:
+        self._items = iter(items)
+        self._fixed = fixed
+        self.size = fixed or 1
+
+    def batches(self) -> Iterator[Batch]:
+        """Yield batches until no item is left, each of the size that is right at that moment."""
+        for number in count(1):
+            items = tuple(islice(self._items, self.size))
+            if not items:
+                return
+            yield Batch(number, items)
+
+    def learn(self, tally: Tally) -> None:
+        """Adjust the size to the time that a batch took."""
+        if self._fixed is None and tally.done:
+            each = tally.seconds / tally.done
+            self.size = max(1, min(MOST, round(AIM / each) if each else MOST))

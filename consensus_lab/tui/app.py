@@ -8,19 +8,27 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 from collections.abc import Callable, Sequence
 from functools import partial
+from html import unescape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from rich.cells import cell_len
+from rich.segment import Segment
 from rich.text import Text
 from textual import events
+from textual.color import Color
 from textual.filter import LineFilter
 from textual.theme import Theme
+from textual.widgets import OptionList
 
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.kernel import Address
 from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.escaping import CONTROL_OR_BLANK
+from consensus_lab.language.line_breaks import columns, is_wide
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
@@ -32,7 +40,6 @@ from consensus_lab.tui.board.lecture import SlideScreen, Talk
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.start import Contents, StartPage
-from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.keys import bindings
 from consensus_lab.tui.live import LiveSession
@@ -44,27 +51,38 @@ from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.quiz import score
 from consensus_lab.tui.saving import rescue, save, save_as_test, save_as_text, unsaved
 from consensus_lab.tui.screens.catalogue import catalogue
-from consensus_lab.tui.screens.coverage import CoverageDialog
 from consensus_lab.tui.screens.dialog import AskNumber, ChooseDialog, LeaveDialog, SearchDialog
-from consensus_lab.tui.screens.fields import FieldChoice, FieldsDialog
 from consensus_lab.tui.screens.help import HelpDialog
-from consensus_lab.tui.screens.hide import HideDialog
-from consensus_lab.tui.screens.invariants import InvariantsDialog
-from consensus_lab.tui.screens.partition import PartitionEditor, links
+from consensus_lab.tui.screens.reports import CoverageDialog, InvariantsDialog
+from consensus_lab.tui.screens.settings import FieldChoice, FieldsDialog, HideDialog, PartitionEditor, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
-from consensus_lab.tui.screenshot import with_wide_characters
-from consensus_lab.tui.session import Session
-from consensus_lab.tui.stale_clicks import ignore_stale_clicks
+from consensus_lab.tui.session import Branch, Session
 from consensus_lab.tui.state_tree import Fold
 from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.typed_ahead import KeysInOrder
-from consensus_lab.tui.users_text import WithoutControls
 from consensus_lab.tui.view_model import Hidden, ViewModel
 from consensus_lab.tui.widgets.branches import tree
 from consensus_lab.tui.widgets.pane import Pane
 
 if TYPE_CHECKING:
     from consensus_lab.tui.questions import Question
+
+# -- users text --------------------------------------------------------------------------------------------------------
+# Users' text on the screen. Give Textual a `Text` and never a `str`: it reads ``[red]`` in a `str` as markup.
+
+
+class WithoutControls(LineFilter):
+    """Takes control characters out of every line that any widget draws, and leaves the line as wide as it was."""
+
+    def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
+        return [_cleaned(segment) if CONTROL_OR_BLANK.search(segment.text) else segment for segment in segments]
+
+
+def _cleaned(segment: Segment) -> Segment:
+    return segment._replace(text=CONTROL_OR_BLANK.sub(lambda found: "?" * cell_len(found[0]), segment.text))
+
+
+# -- app ---------------------------------------------------------------------------------------------------------------
 
 THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
 """The themes that one key goes through. The command palette has all of them."""
@@ -632,3 +650,41 @@ class SteppingApp(KeysInOrder):
     def action_help_quit(self) -> None:
         """Textual calls this for Ctrl-C."""
         self.say(tr("Press q to leave."))
+
+
+# -- screenshot --------------------------------------------------------------------------------------------------------
+# A picture of the screen as SVG, in which Chinese text has its true width.
+
+WORDS_IN_SVG = re.compile(r'textLength="([\d.]+)"([^>]*>)([^<]+)<')
+
+
+def with_wide_characters(picture: str) -> str:
+    """Rich gives each character one column in an SVG, so wide ones are given their room here."""
+    return WORDS_IN_SVG.sub(_with_room, picture) if is_wide(picture) else picture
+
+
+def _with_room(found: re.Match[str]) -> str:
+    """Words in a picture, as wide as the columns that they take."""
+    length, rest, words = found.groups()
+    text = unescape(words)
+    return f'textLength="{float(length) / len(text) * columns(text):g}"{rest}{words}<'
+
+
+# -- stale clicks ------------------------------------------------------------------------------------------------------
+# Clicks on an option that is gone.
+#
+# Textual reads the number of the clicked option from what was last drawn. If the list has become shorter since then, as
+# a list of search results does during typing, this number is past its end, and Textual's handler ends the app. The
+# command palette uses such a list, too, so `on_event` of the class itself is wrapped here.
+
+handle_event = OptionList.on_event
+
+
+async def _on_event(self: OptionList, event: Any) -> None:
+    if not isinstance(event, events.Click) or event.style.meta.get("option", -1) < self.option_count:
+        await handle_event(self, event)
+
+
+def ignore_stale_clicks() -> None:
+    """Let every list of options ignore a click on an option that it no longer has."""
+    OptionList.on_event = _on_event  # type: ignore[assignment,method-assign]

@@ -24,9 +24,8 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Picker, Replay, Seeded, steps_of
-from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import outcome
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import Branch, Session
 
 AT_ONCE = 100
 """The number of steps of a trace that are read before the screen opens. The rest is read while it is used."""

@@ -9,17 +9,16 @@ from pathlib import Path
 
 from rich.text import Text
 
-from consensus_lab.kernel.harmless import harmless, shortened
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.escaping import escaped, shortened
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_files
 from consensus_lab.scenarios.saved_scenario import python_text, scenario_text
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import WorldTrace
 from consensus_lab.sim.trace_files import portable
-from consensus_lab.tui.branch import Branch
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import Branch, Session
 
 IN_NO_FILE_NAME = re.compile(r'[<>:"\\|?*]')
 """On Windows. A session is named FILE.py:RECIPE, and there a colon would hide the trace in a stream of FILE.py."""
@@ -90,7 +89,7 @@ class ScreenFailed(Exception):
     """The screen has a bug. Its text says what was saved. Textual prints it in place of a traceback."""
 
     def __rich__(self) -> Text:
-        return Text(harmless(shortened(str(self))))
+        return Text(escaped(shortened(str(self))))
 
 
 def rescue(session: Session, error: Exception) -> ScreenFailed:

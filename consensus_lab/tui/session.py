@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 
 from consensus_lab.board.branches import next_pick, why_nothing
@@ -26,7 +26,6 @@ from consensus_lab.sim import Choice, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.pickers import Diverged, Picker
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.world import Pick
-from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import branch_name, describe_error
 from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.stops import MOST_RECORDED, MOST_STEPS, OF_INTEREST, Stop
@@ -393,3 +392,35 @@ def in_time(steps: Iterator[WorldStep]) -> Iterator[WorldStep]:
         if step is None:
             return
         yield step
+
+
+# -- branch ------------------------------------------------------------------------------------------------------------
+# A branch: one history of a world. Branches share the steps that they have in common.
+
+
+@dataclass(eq=False)
+class Branch:
+    """One history. Its first `shared` steps are those of its parent, the branch in which it began."""
+
+    name: str
+    steps: list[WorldStep] = field(default_factory=list)
+    parent: Branch | None = None
+    shared: int = 0
+    seen: int = 0  # the number of its steps that the viewer has seen
+    costs: list[tuple[int, int]] = field(default_factory=lambda: [(0, 0)])  # messages and forced writes so far
+    left: int | None = None  # the number of steps after which it is no longer the story, in any order
+    start: World | None = None  # its own first world, if an experiment has changed the cast
+    saved: int = 0  # the number of its steps that are in a file
+
+    @property
+    def narrated(self) -> int | None:
+        """Up to which step the narration of the script fits this history; None: to its end."""
+        if self.parent is None:
+            return None
+        above = self.parent.narrated
+        return self.shared if above is None else min(self.shared, above)
+
+    def fork(self, at: int, name: str) -> Branch:
+        """Another history that begins with the first `at` steps of this one."""
+        left = at if self.left is None else min(at, self.left)
+        return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left, self.start)

@@ -13,8 +13,8 @@ from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises.backlog import THOUSANDS, works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.protocols import multi_paxos as mixtures
 from consensus_lab.grading.promises.protocols import multi_paxos as promises
-from consensus_lab.grading.promises.protocols import multi_paxos_mixtures as mixtures
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories import (
     A_NO_OP_IS_CHOSEN_OVER_A_COMMAND,

@@ -18,7 +18,7 @@ from consensus_lab.grading.promises.backlog import LONG, works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.numbers import CountsOnce
-from consensus_lab.grading.promises.zookeeper_parts import server_part, show_requests
+from consensus_lab.grading.promises.tree_promises import server_part, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories import ZNODES
 from consensus_lab.zookeeper.core.acl_cache import ANYONE

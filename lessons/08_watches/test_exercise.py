@@ -20,7 +20,7 @@ from consensus_lab.grading.promises.backlog import THOUSANDS, works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.waiting import MissesNoChange
-from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
+from consensus_lab.grading.promises.tree_promises import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories import WATCHED
 from consensus_lab.zookeeper.client.watch_manager import WatchKind

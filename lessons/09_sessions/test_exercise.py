@@ -14,7 +14,7 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.backlog import LONG, works_off
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
-from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, show_requests
+from consensus_lab.grading.promises.tree_promises import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories import SESSIONS
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
@@ -22,8 +22,8 @@ from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.send_thread import LONGEST_SILENCE, Due
 from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER
 from consensus_lab.zookeeper.simulation.messages import CloseSession, Create, CreateMode, Delete, GetChildren
 
 points = pytest.mark.points

@@ -12,7 +12,7 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.backlog import LONG, works_off
 from consensus_lab.grading.promises.judge import brief, keeps
-from consensus_lab.grading.promises.zookeeper_parts import show_requests
+from consensus_lab.grading.promises.tree_promises import show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_root
 from consensus_lab.grading.stories import LOST_CALLS, ORDER
@@ -23,8 +23,8 @@ from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes import locks
-from consensus_lab.zookeeper.simulation.claims import served
-from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
+from consensus_lab.zookeeper.simulation.invariants import served
+from consensus_lab.zookeeper.simulation.live_client import PendingAnswer
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 points = pytest.mark.points

@@ -14,7 +14,7 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.backlog import LONG, works_off
 from consensus_lab.grading.promises.judge import brief, keeps, keeps_in_each
-from consensus_lab.grading.promises.zookeeper_parts import CLIENTS, HeldServer
+from consensus_lab.grading.promises.tree_promises import CLIENTS, HeldServer
 from consensus_lab.grading.stories import POWER_FAILURES
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE

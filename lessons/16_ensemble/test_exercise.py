@@ -13,9 +13,8 @@ from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.backlog import works_off
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.protocols import ensemble as promises
-from consensus_lab.grading.servers.apache import classes
 from consensus_lab.grading.servers.ensemble_talk import Talk
-from consensus_lab.grading.servers.real_ensemble import carried
+from consensus_lab.grading.servers.real_ensemble import carried, classes
 from consensus_lab.grading.stories import QUORUMS
 from consensus_lab.protocols.zab import cast
 from consensus_lab.zookeeper.wire.errors import Code

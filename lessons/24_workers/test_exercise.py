@@ -7,8 +7,7 @@ README after each. Of your nodes it reads only /results and /count.
 import pytest
 
 from consensus_lab.grading.projects import stage
-from consensus_lab.grading.promises.recipes.workers.cases import Trouble
-from consensus_lab.grading.promises.recipes.workers.games import is_thrifty, withstands
+from consensus_lab.grading.promises.recipes.workers.games import Trouble, is_thrifty, withstands
 from consensus_lab.grading.servers.workers.trial import works_for_real
 
 points = pytest.mark.points

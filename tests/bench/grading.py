@@ -19,10 +19,10 @@ from unittest.mock import patch
 
 from consensus_lab.cli.learn_session import PAUSE, LearnSession
 from consensus_lab.grading import exercise_checks
-from consensus_lab.grading.fast_runs import NeedsSimulator
+from consensus_lab.grading.exercise_checks import NeedsSimulator
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, lessons
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.protocols import paxos, two_phase_commit
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from consensus_lab.kernel import Context, Process, Start
-from consensus_lab.kernel.effect import Decide, Send
+from consensus_lab.kernel.context import Decide, Send
 from tests.check.models import paxos
 
 CAST = paxos.cast(2)

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.servers.on_log.checks import PROGRAM
-from consensus_lab.grading.servers.on_log.faults import Faults
+from consensus_lab.grading.servers.on_log.trials import Faults
 from consensus_lab.grading.servers.trial_process import outcome_of
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from tests.bench.ensemble_load import processor_time

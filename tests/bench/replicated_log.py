@@ -24,18 +24,17 @@ from typing import Any, cast
 
 from consensus_lab.kernel import CLIENT, Address, Cast
 from consensus_lab.kernel.trace import read_parameters, write_parameters
-from consensus_lab.net.framing import Frames, framed, framed_lines
-from consensus_lab.net.hello import Hello
+from consensus_lab.net.framing import Frames, Hello, framed, framed_lines
 from consensus_lab.net.host import Host
 from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.net.tcp_bus import Network, TcpBus
+from consensus_lab.on_tcp.role_main import network_of
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Put, Reply, Request
 from consensus_lab.protocols.zab import application
 from consensus_lab.protocols.zab.messages import Response, WriteRequest
-from consensus_lab.scenarios.on_tcp.role_main import network_of
 
 VALUE = "x" * 100
 COMMITS = {128: 20_000, 1: 1_000}  # by how many are outstanding

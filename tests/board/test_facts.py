@@ -9,9 +9,9 @@ import pytest
 
 from consensus_lab.board import style
 from consensus_lab.board.deck import Deck, Telling, deck_of
-from consensus_lab.kernel.facts import DETAIL, RESULT, fact, told, with_articles
-from consensus_lab.kernel.picture import PENCIL
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.presentation.facts import DETAIL, RESULT, fact, told, with_articles
+from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.protocols.paxos import board as paxos_board
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario

@@ -6,14 +6,14 @@ import pytest
 from click.testing import CliRunner
 
 import consensus_lab.cli
-from consensus_lab.board.default import default_board
+from consensus_lab.board.style import default_board
 from consensus_lab.cli import main
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.sim import World
 from tests.board.test_after_faults import free
 
 TEMPLATE = (Path(consensus_lab.cli.__file__).parent / "templates" / "protocol" / "protocol.py.txt").read_text("utf-8")
-IMPORTS = "\nfrom consensus_lab.kernel.picture import *\n"
+IMPORTS = "\nfrom consensus_lab.presentation.picture import *\n"
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from consensus_lab.board.default import default_board
+from consensus_lab.board.style import default_board
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel import Cast, Process, message, upon
 from consensus_lab.protocols.replicated_log import cast

@@ -7,13 +7,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consensus_lab.board.changes import with_changes
-from consensus_lab.board.deck import deck_of
+from consensus_lab.board.deck import deck_of, with_changes
 from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.text import width_of, wrapped
-from consensus_lab.kernel.picture import Board, Brace, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
+from consensus_lab.presentation.picture import Board, Brace, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
 from consensus_lab.scenarios.scenario import load_scenario
 
 NODES = ("n1", "n2", "n3")

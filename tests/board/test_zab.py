@@ -5,7 +5,7 @@ from functools import cache
 import pytest
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.board.well_formed import well_formed
+from consensus_lab.board.style import well_formed
 from consensus_lab.protocols.zab.board import ACCEPTED, ANSWER, BOARDS, EPOCH, board
 from consensus_lab.scenarios.scenario import load_scenario
 

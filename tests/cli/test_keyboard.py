@@ -9,7 +9,7 @@ from typing import BinaryIO
 
 import pytest
 
-from consensus_lab.cli.keyboard import single_keys
+from consensus_lab.cli.learn_session import single_keys
 from tests.patience import PATIENCE
 
 

@@ -8,9 +8,7 @@ import pytest
 from click import unstyle
 
 from consensus_lab.cli import grade_report
-from consensus_lab.cli.learn_failure import rows_of, short_failure
-from consensus_lab.cli.learn_questions import Question
-from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.cli.learn_session import LearnSession, Question, rows_of, short_failure
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result

@@ -6,8 +6,7 @@ import pytest
 from click import unstyle
 
 from consensus_lab.board.terminal import draw_picture
-from consensus_lab.cli.learn_questions import FORWARD, Question
-from consensus_lab.cli.learn_session import LearnSession, react
+from consensus_lab.cli.learn_session import FORWARD, LearnSession, Question, react
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.stories import ZAB

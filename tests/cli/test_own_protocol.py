@@ -9,7 +9,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.kernel.installed import offered
+from consensus_lab.installation import offered
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.targets import cast_of

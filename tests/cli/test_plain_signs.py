@@ -4,7 +4,7 @@ import io
 
 import pytest
 
-from consensus_lab.cli.plain_signs import print_plainer_signs
+from consensus_lab.cli import print_plainer_signs
 
 
 @pytest.mark.parametrize(

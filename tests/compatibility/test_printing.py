@@ -7,7 +7,7 @@ import psutil
 import pytest
 
 from consensus_lab.site.book import printing
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 pytestmark = pytest.mark.long
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel import Cast, effect
+from consensus_lab.kernel import Cast, context
 from consensus_lab.kernel.notation import Vocabulary, vocabulary
 from consensus_lab.scenarios.catalogue import protocols, words_of
 from tests.conformance import words
@@ -18,7 +18,7 @@ StageOf = Callable[[Cast], Stage]
 
 def spoken_by(cast: Cast) -> Vocabulary:
     """The words of its protocol; of the probes, when it is none of the course."""
-    return words_of(cast.protocol) if cast.protocol in protocols() else vocabulary(words, effect)
+    return words_of(cast.protocol) if cast.protocol in protocols() else vocabulary(words, context)
 
 
 @pytest.fixture(params=["seed 0", "seed 1", "seed 2", "tcp"])

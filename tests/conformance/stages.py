@@ -25,8 +25,8 @@ from consensus_lab.net.ports import Ports
 from consensus_lab.net.tcp_bus import Network, TcpBus
 from consensus_lab.sim import Choice, Crash, Recover, Reset, Submit, Sync, World
 from consensus_lab.sim.machine import Machine
-from consensus_lab.sim.seeded import NEVER, Seeded
-from consensus_lab.sim.seeded import Event as Due
+from consensus_lab.sim.pickers import NEVER, Seeded
+from consensus_lab.sim.pickers import Event as Due
 from consensus_lab.sim.world import Pick
 from tests.patience import PATIENCE
 

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from consensus_lab.site.client_api import GROUPS, entries
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.pages import expand
+from consensus_lab.site.reference import GROUPS, entries
+from consensus_lab.site.sources import BuildFailed
 from consensus_lab.zookeeper.client import Transaction, ZooKeeper
 from consensus_lab.zookeeper.client.errors import EXCEPTIONS
 from consensus_lab.zookeeper.connect import Client, connect

@@ -7,8 +7,8 @@ import pytest
 
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.dial_figures import dial_names, dial_of, slides_of
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.pages import expand
+from consensus_lab.site.sources import BuildFailed
 
 
 def test_every_dial_is_on_a_page():

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
-from consensus_lab.grading.again.stored import store, stored
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
+from consensus_lab.grading.failing_case import store, stored
+from consensus_lab.grading.findings import Printed, printed_lines
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.protocols.atomic_commit import cast

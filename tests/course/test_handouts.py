@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
-from consensus_lab.grading.promises.alone import Alone
+from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.schedules import Played
 from consensus_lab.grading.workbook import start
@@ -133,7 +133,7 @@ def test_a_handout_with_games_states_the_scale_of_their_points(lesson: str):
 
 
 def test_the_acceptor_of_lesson_03_treats_duplicates_as_its_handout_says():
-    node, ballot = Alone(None, paxos.cast(), "a1"), Ballot(1, "p1")
+    node, ballot = SingleNode(None, paxos.cast(), "a1"), Ballot(1, "p1")
     requests = Prepare(ballot), Prepare(ballot), Accept(ballot, "red"), Accept(ballot, "red")
     assert [bool(node.hears("p1", each).sent(Promise, Accepted)) for each in requests] == [True, False, True, True]
     assert says("paxos", "ignores a repeated `Prepare`", "重复的 `Prepare` 不予理睬")

@@ -5,8 +5,7 @@ import textwrap
 
 import pytest
 
-from consensus_lab.grading.authoring.changed_rules import changes
-from consensus_lab.grading.authoring.wrong_answers import classes_in
+from consensus_lab.grading.authoring.wrong_answers import changes, classes_in
 from tests.grading.lessons import rule_lessons
 
 PROMISE = """

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.grading.exercise_checks import Refuted, script
-from consensus_lab.grading.first_failure import title
+from consensus_lab.grading.findings import title
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook

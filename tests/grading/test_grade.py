@@ -12,11 +12,11 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import advice
-from consensus_lab.grading import child_process
 from consensus_lab.grading import grade as grading
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.reports import FORMATS, Report
+from consensus_lab.grading.runner import child_process
 from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import started
 

@@ -22,9 +22,9 @@ from consensus_lab.grading.promises import HYPOTHESIS, pools
 from consensus_lab.grading.promises.backlog import works_off
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.reports import gradescope, junit
-from consensus_lab.grading.same_marks import probes
-from consensus_lab.grading.same_marks.control import our_answer, typo_in
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner import probes
+from consensus_lab.grading.runner.control import our_answer, typo_in
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 
 long = pytest.mark.long
@@ -177,7 +177,7 @@ def test_the_probes_notice_a_python_that_ignores_them(monkeypatch: pytest.Monkey
 
 @long
 def test_marks_for_credit_are_not_given_without_tripwires(graded, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    broken(tmp_path, monkeypatch, "from consensus_lab.grading.same_marks import probes; probes.TRIPWIRES = False")
+    broken(tmp_path, monkeypatch, "from consensus_lab.grading.runner import probes; probes.TRIPWIRES = False")
     report = grade(Workbook(Lesson(tmp_path), tmp_path / SOLUTIONS), strict=True)
     assert {result.status for result in report.results} == {"unjudged"}
 

@@ -4,8 +4,8 @@ import gc
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.parsing import parse
 
 
 def test_threads_parse_while_the_garbage_collector_lets_others_run():

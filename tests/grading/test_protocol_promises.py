@@ -7,8 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.board.default import default_board
-from consensus_lab.board.style import style_of
+from consensus_lab.board.style import default_board, style_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.promises.judge import keeps

@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.servers.ensemble_clients import Work
 from consensus_lab.grading.servers.real_ensemble import what_went_wrong
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 

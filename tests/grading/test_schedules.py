@@ -8,7 +8,7 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.liveness.goals import everyone_decides
-from consensus_lab.grading.authoring.wrong_schedules import WRONG
+from consensus_lab.grading.authoring.wrong_answers import WRONG_SCHEDULES
 from consensus_lab.grading.exercise_checks import NotWritten, Refuted
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played
 from consensus_lab.grading.stories.schedule_games import PAXOS, TWO_PHASE_COMMIT
@@ -156,7 +156,7 @@ def test_an_invalid_or_failing_answer_is_reported_in_a_sentence() -> None:
         played(Mistaken(), SPLIT)
 
 
-@pytest.mark.parametrize("wrong", WRONG)
+@pytest.mark.parametrize("wrong", WRONG_SCHEDULES)
 def test_wrong_answers_are_refused(wrong: type[Adversary]) -> None:
     for game in (SPLIT, BLOCK):
         with pytest.raises(Refuted):

@@ -8,7 +8,7 @@ import pytest
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_message
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.promises.slips import with_advice
+from consensus_lab.grading.promises.common_errors import with_advice
 from tests.grading.lessons import started
 
 

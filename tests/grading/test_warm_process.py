@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading import warm_process
-from consensus_lab.grading.child_process import EXITED, Start
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner import warm_process
+from consensus_lab.grading.runner.child_process import EXITED, Start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 
 pytestmark = pytest.mark.long

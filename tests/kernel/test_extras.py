@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel.extras import NEEDED, install_command
+from consensus_lab.installation import NEEDED, install_command
 
 ROOT = Path(__file__).parents[2]
 
@@ -16,14 +16,14 @@ ROOT = Path(__file__).parents[2]
 def test_the_command_installs_what_the_extra_requires(extra: str, python: str, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("sys.executable", python)
     extras = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
-    monkeypatch.setattr("consensus_lab.kernel.extras.find_spec", lambda _: True)
+    monkeypatch.setattr("consensus_lab.installation.find_spec", lambda _: True)
     words = shlex.split(install_command(extra))
     assert words[:4] == [python, "-m", "pip", "install"]
     assert set() < set(words[4:]) <= set(extras[extra])
 
 
 def test_an_environment_without_pip_gets_the_command_of_uv(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("consensus_lab.kernel.extras.find_spec", lambda _: None)
+    monkeypatch.setattr("consensus_lab.installation.find_spec", lambda _: None)
     assert install_command("site").startswith("uv pip install --python ")
 
 

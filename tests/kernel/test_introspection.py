@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.kernel import introspection
 from consensus_lab.kernel.introspection import names_are_listed, signature_of
-from consensus_lab.kernel.names_used import REVEALING, names_used
+from consensus_lab.sim.names_used import REVEALING, names_used
 
 
 @pytest.fixture

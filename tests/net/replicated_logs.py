@@ -8,11 +8,11 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.net.events import Answered, Decided, Event, Ran
+from consensus_lab.on_tcp.cluster import Outcomes
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Call, Chosen, Put, Request, Returned
 from consensus_lab.protocols.zab import application
 from consensus_lab.protocols.zab.messages import Response, Txn, WriteRequest
-from consensus_lab.scenarios.on_tcp.outcomes import Outcomes
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.kernel import CLIENT, Decide, Force, Links, Process, Send, SetTimer, effect
+from consensus_lab.kernel import CLIENT, Decide, Force, Links, Process, Send, SetTimer, context
 from consensus_lab.kernel.notation import vocabulary
 from consensus_lab.net import journal as journal_module
 from consensus_lab.net.codec import Codec
@@ -25,7 +25,7 @@ from tests.conformance.probe import Probe
 from tests.conformance.words import Alarm, Order, Word
 from tests.patience import PATIENCE
 
-CODEC = Codec(vocabulary(words, effect))
+CODEC = Codec(vocabulary(words, context))
 
 
 class SlowJournal(Journal):

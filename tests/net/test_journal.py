@@ -15,8 +15,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.kernel.notation import vocabulary
+from consensus_lab.net import journal as journal_format
 from consensus_lab.net import journal as journal_module
-from consensus_lab.net import journal_format
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import (
     JournalCorruptError,
@@ -24,8 +24,7 @@ from consensus_lab.net.errors import (
     JournalInUseError,
     UnencodableError,
 )
-from consensus_lab.net.journal import Journal
-from consensus_lab.net.journal_format import HEAD, MAGIC, framed, scan
+from consensus_lab.net.journal import HEAD, MAGIC, Journal, framed, scan
 from tests.net import words
 from tests.net.syncs import before_each_sync, synced_inodes
 from tests.net.words import Box, Empty, Yes

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from consensus_lab.scenarios.on_tcp.cluster import Cluster
+from consensus_lab.on_tcp.cluster import Cluster
 from tests.net.replicated_logs import SUBJECTS, Record, Subject
 from tests.patience import PATIENCE
 

@@ -16,8 +16,7 @@ from consensus_lab.net.caller import Caller
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import FrameError, ListenError
 from consensus_lab.net.events import Connected, Event, Lost, Refused
-from consensus_lab.net.framing import LENGTH, framed
-from consensus_lab.net.hello import Hello
+from consensus_lab.net.framing import LENGTH, Hello, framed
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from tests.net import words

@@ -11,24 +11,23 @@ from typing import NamedTuple
 
 from consensus_lab.board.lectures.reading import read_lecture
 from consensus_lab.cli.new import TEMPLATES
-from consensus_lab.grading.class_list import read_class_list
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
 from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.sweep.class_list import read_class_list
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting
-from consensus_lab.zookeeper.core.snapshot import SnapshotError, read_snapshot
-from consensus_lab.zookeeper.core.snapshot_loading import load
+from consensus_lab.zookeeper.core.snapshot import SnapshotError, load, read_snapshot
 from consensus_lab.zookeeper.core.txn_log_format import LogError, entries
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.quorum.batches import Missed, txn_of
-from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.errors import StoreError
-from consensus_lab.zookeeper.serve.security.jaas import read_users
+from consensus_lab.zookeeper.serve.security.sasl import read_users
 from consensus_lab.zookeeper.wire.framing import FrameError, Frames, framed
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, RequestHeader

@@ -14,7 +14,7 @@ from enum import EnumType
 import click
 
 from consensus_lab.cli import main
-from consensus_lab.site.public_api import declared
+from consensus_lab.site.reference import declared
 
 PUBLIC = {module: names for part in declared().values() for module, names in part.items()}
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from consensus_lab import kernel
-from consensus_lab.site import client_api, reference
-from consensus_lab.site.public_api import declared, public_names
+from consensus_lab.site import reference
+from consensus_lab.site.reference import declared, public_names
 from tests.conftest import REPO
 from tests.released.record import PUBLIC
 
@@ -48,8 +48,8 @@ def test_users_are_shown_only_public_names(kind: str):
 def test_all_that_the_other_pages_of_the_reference_explain_is_public():
     explained = {*kernel.__all__, *(name for names in reference.TOPICS.values() for name in names)}
     assert explained <= {*PUBLIC["consensus_lab.kernel"], *PUBLIC["consensus_lab.kernel.client"]}
-    for group in client_api.GROUPS.values():
-        for place in group.keys() - client_api.PREFIXES.keys():
+    for group in reference.GROUPS.values():
+        for place in group.keys() - reference.PREFIXES.keys():
             names = {name.partition(".")[0] for name in group[place].split()}
             assert names <= set(PUBLIC[f"consensus_lab.zookeeper.{place}"])
 

@@ -13,7 +13,7 @@ import consensus_lab
 from consensus_lab.language.catalogue import ENGLISH, languages
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.descriptor import built_in
-from consensus_lab.site.client_api import summaries
+from consensus_lab.site.reference import summaries
 from tests.sentences.english import (
     Sentence,
     of_boards,

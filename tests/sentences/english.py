@@ -21,7 +21,7 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pytest_plugin import sentence_of
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
-from consensus_lab.kernel.typed_text import key_of, prose
+from consensus_lab.language.typed_text import key_of, prose
 from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
@@ -37,9 +37,9 @@ from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import GROUPS
 from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
 from consensus_lab.tui.screens.help import SIGNS
-from consensus_lab.tui.screens.hide import VERBS
-from consensus_lab.tui.widgets.lanes import STATUS_SIGNS
-from consensus_lab.zookeeper.serve.explained.streams import WITHOUT_NUMBER
+from consensus_lab.tui.screens.settings import VERBS
+from consensus_lab.tui.widgets.space_time import STATUS_SIGNS
+from consensus_lab.zookeeper.serve.explained import WITHOUT_NUMBER
 from consensus_lab.zookeeper.simulation.messages import CHANGES
 from consensus_lab.zookeeper.simulation.requests import KINDS, Exists, GetChildren, GetData
 from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
@@ -56,7 +56,7 @@ REASONS = (
     "protocols/*/primary_order.py",
     "protocols/commitment.py",
     "mutants/*.py",
-    "zookeeper/simulation/claims.py",
+    "zookeeper/simulation/invariants.py",
     "scenarios/claims.py",
     "scenarios/cost_limits.py",
     "scenarios/script_runner.py",

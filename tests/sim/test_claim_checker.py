@@ -14,7 +14,7 @@ from consensus_lab.scenarios.catalogue import protocol, words_of
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import World
-from consensus_lab.sim.claim_checker import ClaimChecker
+from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Seeded
 from tests.mutants.banks import protocols_with_bank
 from tests.sim.worlds import after, gossip, numbers, trail
@@ -27,7 +27,7 @@ def test_verdicts_are_those_of_the_world(name: str):
     refuted = set()
     for mutant in bank(name)[::6]:
         cast = protocol(name).cast(**mutant.cast, **{mutant.role: mutant.kind})
-        stage, checker = Stage(cast, Seeded(1), words_of(name)), ClaimChecker(cast)
+        stage, checker = Stage(cast, Seeded(1), words_of(name)), InvariantChecker(cast)
         with suppress(ScriptError):
             perform(stage, mutant.script)
         for step in stage.steps:
@@ -69,7 +69,7 @@ CLAIMS = (nobody_hears_twice, all_keep_alike, disks_are_empty, fails_on_faults)
 @settings(max_examples=60)
 def test_claims_have_the_same_results_for_worlds_in_any_order(picks: list[int]):
     cast = gossip().claiming(*(Invariant(check.__name__, "a claim", check) for check in CLAIMS))
-    checker, worlds = ClaimChecker(cast), list(trail(cast, picks))
+    checker, worlds = InvariantChecker(cast), list(trail(cast, picks))
     for world in [*worlds, *reversed(worlds)]:
         assert checker.violations(world) == world.violations()
 
@@ -82,7 +82,7 @@ def test_a_claim_is_checked_again_only_when_its_inputs_have_changed():
         return None if view.processes["b"].heard == () else "b has heard something"
 
     cast = gossip().claiming(Invariant("B", "b hears nothing", looks_at_b))
-    checker = ClaimChecker(cast)
+    checker = InvariantChecker(cast)
     first = World.of(cast)
     later = after(first, "submit a Go(1)\nsync a\ndeliver a -> c Ping")
     assert [checker.violations(world) for world in (first, later)] == [(), ()]
@@ -90,7 +90,7 @@ def test_a_claim_is_checked_again_only_when_its_inputs_have_changed():
     assert checker.violations(after(later, "deliver a -> b Ping"))
 
 
-@pytest.mark.parametrize("judge", [World.violations, lambda world: ClaimChecker(world.cast).violations(world)])
+@pytest.mark.parametrize("judge", [World.violations, lambda world: InvariantChecker(world.cast).violations(world)])
 def test_the_time_limit_of_a_run_ends_it_also_if_it_strikes_inside_a_claim(judge):
     strikes = [TimeLimit("it ran for 30 seconds")]
 

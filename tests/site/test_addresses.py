@@ -15,8 +15,8 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.site.descriptions import LONGEST, described
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.settings import Addresses
+from consensus_lab.site.sources import BuildFailed
 from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.site.conftest import PUBLISHED

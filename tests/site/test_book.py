@@ -12,7 +12,7 @@ from consensus_lab.site.book import printing
 from consensus_lab.site.book.manuscript import dial_strip, manuscript, strip
 from consensus_lab.site.build import build
 from consensus_lab.site.chapters import chapters
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 from tests.conftest import needs
 
 

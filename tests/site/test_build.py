@@ -15,9 +15,8 @@ from consensus_lab import cli as command_line
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.build import MARK, SOURCES, build
-from consensus_lab.site.errors import BuildFailed
-from consensus_lab.site.front_matter import metadata_of
 from consensus_lab.site.pages import expand
+from consensus_lab.site.sources import BuildFailed, metadata_of
 from tests.conftest import REPO
 
 pytestmark = pytest.mark.long

@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.front_matter import FRONT
 from consensus_lab.site.pages import MARKER
+from consensus_lab.site.sources import FRONT
 
 ENGLISH, CHINESE, LESSONS = SOURCES / "pages", SOURCES / "zh", SOURCES / "lessons"
 NAMES = sorted(page.name for page in ENGLISH.glob("*.md"))

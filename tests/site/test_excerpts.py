@@ -9,8 +9,7 @@ from markdown import markdown
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.comments import with_translated_comments
-from consensus_lab.site.browser.changed_lines import probe_changes
-from consensus_lab.site.browser.edited_rules import failure_text
+from consensus_lab.site.browser.edited_rules import failure_text, probe_changes
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.excerpts import ELSEWHERE, excerpt
 from consensus_lab.site.sources import SOURCES

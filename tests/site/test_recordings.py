@@ -6,8 +6,8 @@ import pytest
 
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.recordings import recorded, recording
+from consensus_lab.site.sources import BuildFailed
 
 pytestmark = pytest.mark.long
 

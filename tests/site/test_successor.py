@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from selenium.webdriver.common.keys import Keys
 
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.generators import check_menu, zensical
+from consensus_lab.site.sources import BuildFailed
 from tests.site.player import Player
 
 pytestmark = pytest.mark.long

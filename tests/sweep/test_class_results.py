@@ -11,9 +11,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.sweep.downloads import MOST_OF_A_STUDENT, sorted_out
-from consensus_lab.sweep.marks import broken_promise
-from consensus_lab.sweep.submissions import passed_over, submissions
+from consensus_lab.sweep.kinds import broken_promise
+from consensus_lab.sweep.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions
 from tests.cli.test_commands import invoke
 from tests.sweep.test_submissions import BLANK, sweep
 

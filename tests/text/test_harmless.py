@@ -8,9 +8,9 @@ import click
 import pytest
 from rich.console import Console
 
-from consensus_lab.cli.plain_signs import print_plainer_signs
-from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.kernel.harmless import harmless, one_line, shortened, spreadsheet_cell
+from consensus_lab.cli import print_plainer_signs
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.escaping import escaped, one_line, shortened, spreadsheet_cell
 
 
 @pytest.mark.parametrize(
@@ -25,8 +25,8 @@ from consensus_lab.kernel.harmless import harmless, one_line, shortened, spreads
     ],
 )
 def test_control_characters_are_spelled_out_and_json_keeps_its_meaning(text: str, shown: str) -> None:
-    assert harmless(text) == shown
-    assert json.loads(harmless(json.dumps(text, ensure_ascii=False))) == text
+    assert escaped(text) == shown
+    assert json.loads(escaped(json.dumps(text, ensure_ascii=False))) == text
 
 
 def test_a_name_stays_on_its_line() -> None:

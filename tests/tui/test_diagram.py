@@ -20,7 +20,7 @@ from consensus_lab.tui.labels import Labels, forms
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.view_model import Hidden
-from consensus_lab.tui.widgets.lanes import GUTTER, SCROLLBAR
+from consensus_lab.tui.widgets.space_time import GUTTER, SCROLLBAR
 from tests.tui.screens import scenario, session_of, toy_session
 from tests.tui.toy import toy
 

@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.tui.palette import Palette, SteppingCommands
 from consensus_lab.tui.screens.dialog import close_dialogs
-from consensus_lab.tui.screens.fields import FieldsDialog
+from consensus_lab.tui.screens.settings import FieldsDialog
 from tests.tui.screens import do, on_screen, running, scenario
 
 pytestmark = pytest.mark.long

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Links
 from consensus_lab.sim import Cut, Partition, World
-from consensus_lab.tui.screens.partition import sides
+from consensus_lab.tui.screens.settings import sides
 from tests.tui.toy import toy
 
 NODES = ["n1", "n2", "n3", "n4", "n5"]

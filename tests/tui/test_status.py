@@ -9,7 +9,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.status import Status, headline
+from consensus_lab.tui.widgets.bar import Status, headline
 from tests.tui.screens import on_screen, running, screen_text, settled
 
 BLOCKED = "blocked: p1 and p2 wait for the decision of coordinator, which is down"

@@ -8,8 +8,7 @@ from consensus_lab.kernel import Links
 from consensus_lab.sim import Crash, Cut, Deliver, Fire, Partition, Pause
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.tui.next_steps import CLIENT, DISKS, FLIGHT, REPAIRS, SCRIPT, TIMERS
-from consensus_lab.tui.node_fields import NodeFields
-from consensus_lab.tui.view_model import ViewModel
+from consensus_lab.tui.view_model import NodeFields, ViewModel
 from tests.tui.screens import scenario, session_of
 from tests.tui.toy import Lonely, toy
 

@@ -22,10 +22,9 @@ from consensus_lab.board.svg.arrows import draw_cuts, draw_traffic
 from consensus_lab.board.svg.footer import Footer, cut_links, keys_of, legend
 from consensus_lab.board.svg.plans import Plan, plan_for
 from consensus_lab.board.svg.seats import draw_nodes
-from consensus_lab.board.svg.shapes import Box, clean, rectangle
-from consensus_lab.board.svg.style import NARROW, WIDE, Size, rules, variables
-from consensus_lab.kernel.picture import Chip
+from consensus_lab.board.svg.shapes import NARROW, WIDE, Box, Size, clean, rectangle, rules, variables
 from consensus_lab.language.sentences import language
+from consensus_lab.presentation.picture import Chip
 
 __all__ = ["NARROW", "WIDE", "Picture", "Size", "picture", "svg"]
 

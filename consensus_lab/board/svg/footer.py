@@ -7,14 +7,11 @@ from functools import lru_cache
 
 from consensus_lab.board.legend import in_sight, marks
 from consensus_lab.board.slide import Arrow, Scene
-from consensus_lab.board.svg.arrows import REACHES, draw_arrow, draw_cut, fate_words, shaft
-from consensus_lab.board.svg.routes import Route
+from consensus_lab.board.svg.arrows import REACHES, Route, draw_arrow, draw_cut, fate_words, shaft
 from consensus_lab.board.svg.seats import guest_name
-from consensus_lab.board.svg.shapes import Box, chip_in, corner_sign, path, rectangle, write
-from consensus_lab.board.svg.style import Size
-from consensus_lab.board.svg.text import block, line_height
-from consensus_lab.kernel.picture import Chip
+from consensus_lab.board.svg.shapes import Box, Size, block, chip_in, corner_sign, line_height, path, rectangle, write
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
 
 ARROW, SAMPLE = 38, 20
 MOST_LINES = 3

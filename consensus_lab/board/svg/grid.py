@@ -10,11 +10,9 @@ from itertools import accumulate
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Frame, bars
-from consensus_lab.board.svg.shapes import PAD, Box, chip_in, path, words_of, write
-from consensus_lab.board.svg.style import Size
-from consensus_lab.board.svg.text import Block, block, line_height
-from consensus_lab.kernel.picture import Chip, Grid
+from consensus_lab.board.svg.shapes import PAD, Block, Box, Size, block, chip_in, line_height, path, words_of, write
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip, Grid
 
 GAP, AIR = 4, 4
 WIDEST = 124

@@ -11,12 +11,11 @@ from typing import NamedTuple, Protocol
 
 from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.svg.grid import Columns, Table
-from consensus_lab.board.svg.packet import draw_bytes
 from consensus_lab.board.svg.seats import Company, Seat, Stage, column_height, in_column, in_lines, ring
-from consensus_lab.board.svg.shapes import Box
-from consensus_lab.board.svg.style import Size
+from consensus_lab.board.svg.shapes import PAD, Block, Box, Size, block, rectangle, write
 from consensus_lab.board.svg.tree import Branches
-from consensus_lab.kernel.picture import Bytes, Chip, Grid, Tree
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Bytes, Chip, Field, Grid, Tree
 
 RING, WIDEST_STAGE = 250, 390
 """The least width of nodes beside a grid, and the most."""
@@ -223,3 +222,49 @@ class BytesPlan:
         """The bytes of a scene."""
         assert isinstance(scene.board.body, Bytes)
         return Body(*draw_bytes(scene.board.body, self.stage.area.bottom + 8, self.size))
+
+
+# -- packet ------------------------------------------------------------------------------------------------------------
+# Bytes with named fields: a box for each field, side by side, in as many lines as they need.
+
+GAP = 4
+MOST_BYTES = 32
+"""Of a longer field the picture shows so many, and says how many follow."""
+
+
+def draw_bytes(body: Bytes, top: float, size: Size) -> tuple[list[str], float]:
+    """The title and the fields, and the height at which they end. Many fields get a smaller font."""
+    parts, bottom = _drawn(body, top, size, size.small)
+    return (parts, bottom) if bottom <= size.height else _drawn(body, top, size, size.least)
+
+
+def _drawn(body: Bytes, top: float, size: Size, font: int) -> tuple[list[str], float]:
+    title = block(body.title, size.font, True, size.inner)
+    parts = [write(title, size.margin, top + title.height / 2, "ink", 0)]
+    x, y = size.margin, top + title.height + GAP
+    bottom = y
+    for field in body.fields:
+        name, data, value = _words(field, font, size)
+        wide = max(name.width, data.width + 2 * PAD, value.width) + 2
+        if x + wide > size.width - size.margin and x > size.margin:
+            x, y = size.margin, bottom + GAP
+        box = Box(x, y + name.height + 1, x + wide, y + name.height + 1 + max(data.height, font) + 6)
+        parts.append(
+            write(name, x + wide / 2, y + name.height / 2, field.tone)
+            + rectangle(box, f"tinted {field.tone}", 3)
+            + write(data, *box.middle, "ink")
+            + write(value, x + wide / 2, box.bottom + 2 + value.height / 2, "grey")
+        )
+        x, bottom = x + wide + GAP + 2, max(bottom, box.bottom + 2 + value.height)
+    return parts, bottom
+
+
+def _words(field: Field, font: int, size: Size) -> tuple[Block, Block, Block]:
+    digits, room = field.data[:MOST_BYTES].hex(" "), size.inner - 2 * PAD - 2
+    if len(field.data) > MOST_BYTES:
+        digits += " " + tr("and {count} more", count=len(field.data) - MOST_BYTES)
+    return (
+        block(field.name, size.least, True, room),
+        block(digits, font, False, room),
+        block(field.value, size.least, False, room),
+    )

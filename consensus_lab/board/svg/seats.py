@@ -12,11 +12,9 @@ from math import ceil
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Card, Scene
-from consensus_lab.board.svg.shapes import Box, around, group, rectangle, write
-from consensus_lab.board.svg.style import Size
-from consensus_lab.board.svg.text import Block, block
-from consensus_lab.kernel.picture import PENCIL, Chip
+from consensus_lab.board.svg.shapes import Block, Box, Size, around, block, group, rectangle, write
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import PENCIL, Chip
 
 LONGEST_WORD = 150
 

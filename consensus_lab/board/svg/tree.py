@@ -7,11 +7,9 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.seats import Seat
-from consensus_lab.board.svg.shapes import PAD, Box, chip_in, path, tip, words_of, write
-from consensus_lab.board.svg.style import Size
-from consensus_lab.board.svg.text import Block, block
-from consensus_lab.kernel.picture import Item, Path, Tree
+from consensus_lab.board.svg.shapes import PAD, Block, Box, Size, block, chip_in, path, tip, words_of, write
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Item, Path, Tree
 
 GAP = 5
 

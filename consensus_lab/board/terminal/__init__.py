@@ -11,8 +11,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import Slide
-from consensus_lab.board.terminal.area import Area
-from consensus_lab.board.terminal.canvas import Canvas, Span, Spot
+from consensus_lab.board.terminal.canvas import Area, Canvas, Span, Spot
 from consensus_lab.board.terminal.picture import draw_scene
 from consensus_lab.board.text import width_of, wrapped
 

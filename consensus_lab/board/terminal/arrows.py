@@ -16,8 +16,8 @@ from consensus_lab.board.slide import Arrow
 from consensus_lab.board.terminal.canvas import Canvas, End, Spot
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.picture import tone_of
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.picture import tone_of
 
 MOST_BUSES = 3
 WIDEST_HALF = 18

@@ -7,12 +7,11 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Frame, Scene, bars
-from consensus_lab.board.terminal.area import Area, Stack, cards_width, draw_card, stack, with_role
 from consensus_lab.board.terminal.arrows import Gap, draw_arrows, room_for
-from consensus_lab.board.terminal.canvas import Canvas, text_of
+from consensus_lab.board.terminal.canvas import Area, Canvas, Stack, cards_width, draw_card, stack, text_of, with_role
 from consensus_lab.board.text import width_of
-from consensus_lab.kernel.picture import Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Grid
 
 NARROWEST_GAP = 6
 USUAL_GAP = 14  # enough for most labels in two or three lines

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from consensus_lab.board.legend import chips_of, in_sight
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.terminal import grid, tree
-from consensus_lab.board.terminal.area import Area, stack
 from consensus_lab.board.terminal.arrows import TIPS
-from consensus_lab.board.terminal.canvas import Canvas, text_of
-from consensus_lab.board.terminal.footnotes import with_fewer_items, with_footnotes
-from consensus_lab.board.terminal.packet import draw_bytes
-from consensus_lab.board.text import width_of, wrapped
-from consensus_lab.kernel.picture import PENCIL, Bytes, Chip, Grid, Tree
+from consensus_lab.board.terminal.canvas import Area, Canvas, cards_width, draw_card, stack, text_of
+from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.presentation.picture import PENCIL, Bytes, Chip, Column, Field, Grid, Item, Tree
 
 FOOTNOTES_FROM = (None, 32, 24, 16, 10, 4)
 """If a picture is too wide, texts from these widths on become footnotes, until it fits."""
@@ -116,3 +115,146 @@ def _legend(canvas: Canvas, scene: Scene, area: Area) -> None:
                 x += size
             return
         kept.pop()
+
+
+# -- footnotes ---------------------------------------------------------------------------------------------------------
+# Makes a picture fit that is too large: users' values can be of any length, and their trees of any size.
+
+
+def with_footnotes(frame: Frame, widest: int, shorten: bool = False) -> tuple[Frame, list[str]]:
+    """The frame with a number in place of each text that is wider than this, and the footnotes of each scene.
+
+    `shorten` is for a window without room for footnotes: both ends of the text stand in its place.
+    """
+    changed = [_scene(scene, widest, shorten) for scene in frame.scenes]
+    return Frame(tuple(scene for scene, _ in changed), frame.texts), [notes for _, notes in changed]
+
+
+def _scene(scene: Scene, widest: int, shorten: bool) -> tuple[Scene, str]:
+    notes: dict[str, str] = {}
+
+    def text(words: str) -> str:
+        if shorten:
+            return shortened(words, widest)
+        return notes.setdefault(words, f"*{len(notes) + 1}") if width_of(words) > widest else words
+
+    def chip(one: Chip) -> Chip:
+        return one._replace(text=text(one.text))
+
+    body = scene.board.body
+    if isinstance(body, Grid):
+        columns = {key: Column(*map(chip, column)) for key, column in body.columns.items()}
+        body = body._replace(columns=columns, cells={place: chip(one) for place, one in body.cells.items()})
+    elif isinstance(body, Tree):
+        items = {
+            path: item._replace(chip=chip(item.chip), detail=text(item.detail)) for path, item in body.items.items()
+        }
+        body = body._replace(items=items)
+    cards = tuple(
+        card._replace(badge=chip(card.badge), role=card.role * (width_of(card.role) <= widest)) for card in scene.cards
+    )
+    footnotes = "   ".join(f"{mark} {words}" for words, mark in notes.items())
+    return replace(scene, board=scene.board._replace(body=body), cards=cards), footnotes
+
+
+def with_fewer_items(frame: Frame, most: int) -> Frame:
+    """The frame with at most so many lines in each tree. The last line counts the items that are left out."""
+    if len(frame.paths) <= most:
+        return frame
+    return Frame(tuple(_pruned(scene, most) for scene in frame.scenes), frame.texts)
+
+
+def _pruned(scene: Scene, most: int) -> Scene:
+    """Keeps what has just changed, then what is held, watched or owned, and always the parents of what it keeps."""
+    tree = scene.board.body
+    if not isinstance(tree, Tree) or len(tree.items) <= most:
+        return scene
+    watched, weights = {watch.path for watch in tree.watches}, dict.fromkeys(tree.items, 0)
+    for path, (chip, _, owner) in tree.items.items():
+        weight = (
+            8 * (chip.new or chip.look == "gone") + 4 * (chip.look == "solid") + 2 * (path in watched) + bool(owner)
+        )
+        for length in range(len(path) + 1):
+            weights[path[:length]] = max(weights.get(path[:length], 0), weight)
+    items = {path: tree.items[path] for path in sorted(tree.items, key=lambda path: (-weights[path], path))[: most - 1]}
+    items["\U0010ffff",] = Item(Chip("… " + tr("and {count} more", count=len(tree.items) - len(items)), "grey"))
+    pruned = Tree(items, tuple(watch for watch in tree.watches if watch.path in items))
+    return replace(scene, board=scene.board._replace(body=pruned))
+
+
+# -- packet ------------------------------------------------------------------------------------------------------------
+# Draws bytes: lines that wrap, with each field as a bar between its name and its value.
+
+LIMITS = (None, 16, 8, 4)
+"""The bytes of a field that are shown: all of them, or fewer and fewer until the fields fit in the window."""
+
+
+class Piece(NamedTuple):
+    """A field, or as much of it as fits in a line."""
+
+    x: int
+    line: int
+    width: int
+    name: str
+    digits: str
+    value: str
+    field: Field
+
+
+def pieces(body: Bytes, width: int, most: int | None = None) -> Iterator[Piece]:
+    """A field that is wider than a line goes on in the next. Bytes beyond `most` are only counted."""
+    x = line = 0
+    for field in body.fields:
+        parts = [wrapped(text, max(width - 2, 2)) for text in (field.name, _digits(field.data, most), field.value)]
+        for place in range(max(1, *map(len, parts))):
+            name, digits, value = ("".join(part[place : place + 1]) for part in parts)
+            size = max(map(width_of, (name, digits, value))) + 2
+            if x and x + size > width:
+                x, line = 0, line + 1
+            yield Piece(x, line, size, name, digits, value, field)
+            x += size
+
+
+def _digits(data: bytes, most: int | None) -> str:
+    whole = data.hex(" ")
+    if most is None or len(data) <= most:
+        return whole
+    return min(whole, f"{data[:most].hex(' ')} {tr('and {count} more', count=len(data) - most)}", key=width_of)
+
+
+def fitted(body: Bytes, width: int, height: int) -> tuple[list[Piece], int]:
+    """The pieces that fit, at three lines each, and the number of fields at the end for which there is no room."""
+    for most in LIMITS:
+        found = list(pieces(body, width, most))
+        if not found or 3 * (found[-1].line + 1) <= height:
+            return found, 0
+    kept = list(body.fields)
+    while found and 3 * (found[-1].line + 1) >= height:  # one line stays free, to say what is left out
+        kept.pop()
+        found = list(pieces(Bytes(body.title, tuple(kept)), width, LIMITS[-1]))
+    return found, len(body.fields) - len(kept)
+
+
+def draw_bytes(canvas: Canvas, frame: Frame, place: int, area: Area) -> None:
+    """The nodes in one line, then the title and the fields."""
+    scene = frame.scenes[place]
+    body, size = scene.board.body, cards_width(frame, frame.nodes, 1, roles=False) + 2
+    assert isinstance(body, Bytes)
+    abreast = max(1, area.width // size)
+    for card in scene.cards:
+        line, column = divmod(frame.nodes.index(card.name), abreast)
+        draw_card(canvas, scene, card, area.left + column * size, area.top + 1 + line, size, 1)
+    top = area.top + 2 + -(-len(frame.nodes) // abreast)
+    for title in wrapped(body.title, area.width - 1):
+        canvas.words(area.left + 1, top, title, bold=True)
+        top += 1
+    found, left_out = fitted(body, area.width, area.top + area.height - top)
+    lines = found[-1].line + 1 if found else 0
+    pitch = 4 if top + 4 * lines <= area.top + area.height and not left_out else 3
+    if left_out:
+        canvas.words(area.left + 1, top + 3 * lines, tr("Fields that need a larger window: {count}", count=left_out))
+    for piece in found:
+        x, y = area.left + piece.x, top + (pitch == 4) + piece.line * pitch
+        canvas.put(x + 1, y, piece.name, piece.field.tone, bold=True)
+        canvas.chip(x, y + 1, piece.width, Chip(piece.digits, piece.field.tone, "solid"), 1)
+        canvas.words(x + 1, y + 2, piece.value)

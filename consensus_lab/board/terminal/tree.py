@@ -6,13 +6,23 @@ from itertools import count
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow, Frame, Scene
-from consensus_lab.board.terminal.area import Area, Stack, cards_width, draw_card, stack, with_role
 from consensus_lab.board.terminal.arrows import TIPS
-from consensus_lab.board.terminal.canvas import Canvas, End, Spot, text_of
+from consensus_lab.board.terminal.canvas import (
+    Area,
+    Canvas,
+    End,
+    Spot,
+    Stack,
+    cards_width,
+    draw_card,
+    stack,
+    text_of,
+    with_role,
+)
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.picture import Item, Path, Tree
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Item, Path, Tree
 
 INDENT = 4
 

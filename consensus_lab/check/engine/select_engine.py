@@ -17,7 +17,7 @@ from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.search import INTERRUPT, Found, Progress, Search, uncollected
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.kernel.extras import install_command
+from consensus_lab.installation import install_command
 
 Engine = Literal["auto", "python", "numpy"]
 ENGINES: tuple[str, ...] = get_args(Engine)

@@ -10,10 +10,10 @@ from consensus_lab.check.fuzz.stalls import repairs
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting, written
 from consensus_lab.kernel import Decide, Invariant, Send
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.stored import all_fields, fields_on_disk
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.line_breaks import lines as broken
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.server_logs import all_fields, fields_on_disk
 from consensus_lab.sim import Crash, Deliver, Fire, RuleFailed, World, WorldStep
 from consensus_lab.sim.pickers import Seeded, steps_of
 

@@ -40,10 +40,10 @@ from consensus_lab.kernel import (
 )
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
-from consensus_lab.kernel.lazy_copy import completed, lazy_copy
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.append_only import Growing
+from consensus_lab.sim.lazy_copy import completed, lazy_copy
 from consensus_lab.sim.machine import booted, microseconds
 
 TimerSetting = tuple[Timeout, int, int]

@@ -2,7 +2,7 @@
 
 `campaign` draws new faults and rates for each seed, repairs all at last, and then expects progress. An exercise states
 its faults itself, such as at most two crashes, and a run ends when nothing more happens. What a seed draws differs from
-what `sim.seeded.Seeded` draws for it, but the probabilities are the same.
+what `sim.pickers.Seeded` draws for it, but the probabilities are the same.
 """
 
 from __future__ import annotations

@@ -33,8 +33,8 @@ from consensus_lab.check.incremental.questions import (
 )
 from consensus_lab.check.incremental.recorded_view import RecordedView
 from consensus_lab.kernel import Address, Decision, Violation
-from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.invariant import Commute, Unseen
+from consensus_lab.language.bad_input import BadInput
 
 __all__ = ["ClaimFailed", "ClaimIndex", "ClaimMonitor", "NewRead"]
 

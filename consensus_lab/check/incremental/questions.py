@@ -8,8 +8,8 @@ from typing import Any, Literal, NamedTuple
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.invariant import Unseen
-from consensus_lab.kernel.names_used import REVEALING, names_used
 from consensus_lab.kernel.process import is_hashed_by_value
+from consensus_lab.sim.names_used import REVEALING, names_used
 
 Aspect = Literal["decisions", "at_rest", "faults", "undisturbed", "timeouts"]
 """Something that can be read of the whole run, and of no single node."""

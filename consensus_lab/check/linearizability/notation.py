@@ -25,10 +25,10 @@ from typing import Any
 
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Moment, Operation
 from consensus_lab.check.linearizability.timeline import label_of
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.notation import parse, render
 from consensus_lab.kernel.trace import BadText
-from consensus_lab.kernel.typed_text import QUOTED, first_line, key_of, newer, plain, version_in
+from consensus_lab.language.bad_input import cited
+from consensus_lab.language.typed_text import QUOTED, first_line, key_of, newer, plain, version_in
 
 VERSION = 1
 FORMAT = f"consensus-lab history {VERSION}"

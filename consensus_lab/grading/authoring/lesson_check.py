@@ -24,14 +24,13 @@ from consensus_lab.grading.authoring.wrong_answers import (
     imports_of_wrong_answers,
     wrong_answers,
 )
-from consensus_lab.grading.child_process import Start, started
-from consensus_lab.grading.exercise_text import Function
+from consensus_lab.grading.exercise_text import Function, parse
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson
-from consensus_lab.grading.parsing import parse
 from consensus_lab.grading.recipe_checks import PROBE
 from consensus_lab.grading.reports import Report, Result
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.child_process import Start, started
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 
 Progress = Callable[[int, int], None]

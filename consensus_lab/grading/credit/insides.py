@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from types import FunctionType
 
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.exercise_text import parse
 from consensus_lab.language.sentences import tr
 
 GRADER = "consensus_lab.grading"

@@ -15,8 +15,7 @@ from functools import cache
 from pathlib import Path
 from types import CodeType, FunctionType
 
-from consensus_lab.grading.exercise_text import Function
-from consensus_lab.grading.parsing import parse
+from consensus_lab.grading.exercise_text import Function, parse
 
 PLACEHOLDER = "the tripwire of this method"
 

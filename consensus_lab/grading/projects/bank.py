@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from consensus_lab.grading.child_process import Start, started
 from consensus_lab.grading.exercise_text import Function
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson
 from consensus_lab.grading.projects.outline import mark_of
 from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.grading.reports import Report
+from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.workbook import Workbook
 
 SECRET_IMPORT = re.compile(r"^(\s*)(from|import) ((?:solution|wrong_answers)(?:_\w+)?)\b( as\b)?", re.MULTILINE)

@@ -18,23 +18,32 @@ import math
 import os
 import sys
 import traceback
-from collections.abc import Callable, Iterator
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, redirect_stdout
 from contextvars import ContextVar
-from functools import wraps
-from types import ModuleType
-from typing import Any
+from dataclasses import dataclass
+from functools import cached_property, wraps
+from operator import length_hint
+from pathlib import Path
+from types import FrameType, ModuleType
+from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
+from consensus_lab.check.lint import Finding, lint_source
+from consensus_lab.check.lint.rules import CLOCK, DICE, changed_by
+from consensus_lab.check.lint.source import FUNCTIONS, Source, assignments
 from consensus_lab.check.shared_state import Variable, as_at_first, put_back, variables_of
 from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.projects.clocks import Clocks
-from consensus_lab.grading.projects.floods import Floods
-from consensus_lab.grading.projects.lines import Text, changes, first_place, mentions, place
-from consensus_lab.kernel import Context, Process
+from consensus_lab.grading.runner import probes
+from consensus_lab.kernel import Append, Context, Decide, Effect, Force, Process, Send, SetTimer
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.notation import field_names
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.framing import LONGEST
 from consensus_lab.scenarios.time_limit import too_long
+from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.sim.lazy_copy import ORIGINAL
 
 SHARES = (
     "{rule} depends on {name}, which all servers share ({place}). Real servers have no common memory, and a crash "
@@ -253,3 +262,302 @@ def guarding(submission: ModuleType | None, seconds: float = math.inf) -> Iterat
         raise Refuted(cause) from None
     if guards.broken:
         raise Refuted(guards.broken)
+
+
+# -- clocks ------------------------------------------------------------------------------------------------------------
+# Notices that a rule reads a clock or random numbers.
+#
+# Lint finds the lines that would. But only a stage that really runs such a line shall fail, so a tracing function waits
+# for them. It is installed only if a file has such a line: a right protocol loses no time to it.
+
+READS_A_CLOCK = (
+    "{rule} reads a clock: {what} ({place}). Time is simulated here, and a run must be repeatable. Set a timer with "
+    "ctx.set_timer(timer, seconds), and write a rule for it."
+)
+READS_DICE = (
+    "{rule} uses random numbers: {what} ({place}). A run must be repeatable. Give a timer a range with "
+    "ctx.set_timer(timer, low, high): the simulator draws the moment."
+)
+
+
+class Clocks:
+    """Calls `report` with a sentence whenever such a line runs."""
+
+    def __init__(self, report: Callable[[str], None]) -> None:
+        self._report = report
+        self._lines: dict[str, dict[int, Finding]] = {}  # by file and line
+        self._before: Any = None
+
+    def watch(self, text: Text) -> None:
+        if lines := dict(_forbidden_lines(text)):
+            probes.require(probes.TRACING)
+            if not self._lines:
+                self._before = sys.gettrace()
+                sys.settrace(self._called)
+            self._lines[text.source.file] = lines
+
+    def end(self) -> None:
+        if self._lines:
+            sys.settrace(self._before)
+
+    def _called(self, frame: FrameType, event: str, _: Any) -> Any:
+        return self._ran if frame.f_code.co_filename in self._lines else None
+
+    def _ran(self, frame: FrameType, event: str, _: Any) -> Any:
+        found = self._lines[frame.f_code.co_filename].get(frame.f_lineno) if event == "line" else None
+        if found is not None:
+            what = found.what.partition(": ")[2] or "ctx.now"
+            facts = {"rule": frame.f_code.co_qualname, "what": what, "place": place(found.file, found.line)}
+            self._report(tr(READS_A_CLOCK, **facts) if found.remedy == CLOCK else tr(READS_DICE, **facts))
+        return self._ran
+
+
+def _forbidden_lines(text: Text) -> Iterator[tuple[int, Finding]]:
+    """The lines inside functions that read a clock or random numbers, or a variable that was filled from them."""
+    for finding in lint_source(text.source, *text.source.defined):
+        if finding.remedy not in (CLOCK, DICE) or finding.line in text.logging:
+            continue
+        if any(each.body[0].lineno <= finding.line <= (each.end_lineno or 0) for each in text.functions):
+            yield finding.line, finding
+            continue
+        statements = (node for node in ast.walk(text.source.tree) if isinstance(node, ast.stmt))
+        for name, value in assignments(list(statements)):
+            if value.lineno <= finding.line <= (value.end_lineno or 0):
+                yield from ((line, finding) for line in text.lines(text.functions, mentions(name)))
+
+
+# -- floods ------------------------------------------------------------------------------------------------------------
+# Limits for what one step of a rule may ask for and keep. They count items and bytes, so all machines agree.
+
+MOST_EFFECTS = 20_000
+"""In one step. A leader that sends a whole simulated log to all others, entry by entry, needs a few thousand."""
+MOST_KEPT, ITEM = 64 << 20, 256
+"""Bytes in one field of a process, if each item of a container is taken for ITEM bytes."""
+DEPTH = 6
+NUMBERS, TEXTS = frozenset({int, bool, float, type(None)}), frozenset({bytes, str, bytearray})
+CONTAINERS = (tuple, list, frozenset, set, dict, deque)
+CONTENT: dict[type, str] = {Send: "message", Force: "record", Append: "record", SetTimer: "timer", Decide: "value"}
+VERBS: dict[type, tuple[str, ...]] = {
+    Send: ("send", "broadcast", "reply"),
+    Force: ("force",),
+    Append: ("append",),
+    SetTimer: ("set_timer",),
+    Decide: ("decide",),
+}
+TOO_MANY = "{rule} floods: it asks for {count:,} effects in one step, most of them {kind} ({place})."
+TOO_LARGE = (
+    "{rule} makes a {kind} of more than {most} MB ({place}). A real server refuses a message or a record of that "
+    "size. Split it into several smaller ones."
+)
+TOO_MUCH = "{rule} fills the memory: the field {field} has grown beyond all that a run here needs ({place})."
+
+
+class Maker(NamedTuple):
+    """Where messages or timers of one kind come from."""
+
+    kind: str
+    rule: str  # Class.method
+    place: str
+
+
+class Floods:
+    """Judges steps, and remembers which rules make which messages, so that a run without end can be explained."""
+
+    def __init__(self, texts: list[Text]) -> None:
+        self._texts = texts
+        self._steps = 0
+        self._made: Counter[tuple[type, type, str, str]] = Counter()  # by content, effect, class and rule
+
+    def judge(self, process: Process, rule: str, effects: Sequence[Effect]) -> str:
+        """What is wrong with this step; empty if nothing is."""
+        owner = type(process).__name__
+        if len(effects) > MOST_EFFECTS:
+            (kind, effect), _ = Counter((type(_content(each)), type(each)) for each in effects).most_common(1)[0]
+            where = self.place_of(rule, kind, effect)
+            return tr(TOO_MANY, rule=f"{owner}.{rule}", count=len(effects), kind=kind.__name__, place=where)
+        last = None
+        for each in effects:
+            content = each.message if type(each) is Send else _content(each)
+            if content is not last:  # a broadcast is looked at once
+                last = content
+                self._made[type(content), type(each), owner, rule] += 1
+                if is_larger(content, LONGEST, 1):
+                    where, name = self.place_of(rule, type(content), type(each)), type(content).__name__
+                    return tr(TOO_LARGE, rule=f"{owner}.{rule}", kind=name, most=LONGEST >> 20, place=where)
+        self._steps += 1
+        is_long = max(map(length_hint, vars(process).values()), default=0) * ITEM > MOST_KEPT
+        for field, value in vars(process).items() if is_long or self._steps % 16 == 0 else ():  # inside, now and then
+            if type(value) not in NUMBERS and field != ORIGINAL and is_larger(value, MOST_KEPT, ITEM):
+                return self._too_much(f"{owner}.{rule}", rule, field)
+        return ""
+
+    def _too_much(self, named: str, rule: str, field: str) -> str:
+        growing = (each for text in self._texts for each in text.functions if any(text.lines([each], changes(field))))
+        names = [function.name for function in growing if function.name != "restore"]
+        if names and rule not in names:  # it was noticed some steps later, after another rule
+            named, rule = f"{named.partition('.')[0]}.{names[0]}", names[0]
+        where = first_place(self._texts, rule, changes(field), mentions(field))
+        return tr(TOO_MUCH, rule=named, field=field, place=where)
+
+    def maker_of(self, kinds: Sequence[type]) -> Maker | None:
+        """The rule that has made the most of the first of these kinds that any rule has made."""
+        for wanted in kinds:
+            for (kind, effect, owner, rule), _ in self._made.most_common():
+                if kind is wanted:
+                    return Maker(kind.__name__, f"{owner}.{rule}", self.place_of(rule, kind, effect))
+        return None
+
+    def place_of(self, rule: str, kind: type, effect: type) -> str:
+        """Where this rule makes a message, a timer or a record of this kind, or passes one on."""
+        return first_place(self._texts, rule, calls(kind.__name__), *map(calls, VERBS.get(effect, ())))
+
+
+def _content(effect: Effect) -> Any:
+    return getattr(effect, CONTENT.get(type(effect), ""), effect)
+
+
+def is_larger(value: Any, most: int, item: int) -> bool:
+    """Whether a value has more bytes. It is counted only if a quick guess says so: all items like the last one."""
+    return _guess(value, item, DEPTH) > most and _counted(value, item, most) > most
+
+
+def _guess(value: Any, item: int, depth: int) -> int:
+    """It runs for every message, so plain fields are measured without another call."""
+    kind: Any = type(value)
+    if kind in TEXTS:
+        return len(value)
+    if not depth:
+        return 0
+    size = 0
+    for name in (names := field_names(kind) or ()):
+        part: Any = getattr(value, name, None)
+        if type(part) not in NUMBERS:
+            size += len(part) if type(part) in TEXTS else _guess(part, item, depth - 1)
+    if names or not isinstance(value, CONTAINERS) or not value:
+        return size
+    parts: Any = value.values() if isinstance(value, dict) else value
+    last = next(iter(parts) if isinstance(value, (set, frozenset)) else reversed(parts))
+    return len(value) * (item + _guess(last, item, depth - 1))
+
+
+def _counted(value: Any, item: int, most: int) -> int:
+    size, level = 0, [value]
+    for _ in range(DEPTH):
+        below: list[Any] = []
+        for each in level:
+            if isinstance(each, bytes | str | bytearray):
+                size += len(each)
+            elif isinstance(each, CONTAINERS):
+                parts: Collection[Any] = each.values() if isinstance(each, dict) else each
+                size += item * len(parts)
+                below += parts if size <= most else ()
+            else:
+                below += (getattr(each, name, None) for name in field_names(each.__class__) or ())
+            if size > most:
+                return size
+        level = below
+    return size
+
+
+# -- lines -------------------------------------------------------------------------------------------------------------
+# Finds the line of a student's file that a guard names.
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef
+LOGGING = frozenset(("print", "pprint", "debug", "info", "warning", "error", "exception", "critical", "note"))
+
+
+def place(file: str, line: int) -> str:
+    """``exercise.py, line 7``."""
+    return tr("{file}, line {line}", file=os.path.basename(file), line=line)
+
+
+def name_of(node: ast.AST) -> str:
+    """The last word of a name or an attribute; empty for any other expression."""
+    return node.id if isinstance(node, ast.Name) else node.attr if isinstance(node, ast.Attribute) else ""
+
+
+@dataclass(frozen=True)
+class Text:
+    """One file of the student's."""
+
+    source: Source
+
+    @classmethod
+    def of(cls, module: ModuleType) -> Text:
+        """The file has the name that its code has: the loader's, which may be relative."""
+        file = str(getattr(module.__loader__, "path", module.__file__))
+        return cls(Source(file, read_text(Path(str(module.__file__)), "replace")))
+
+    @cached_property
+    def functions(self) -> list[Function]:
+        """All functions and methods, in the order of the file."""
+        found = (node for node in ast.walk(self.source.tree) if isinstance(node, FUNCTIONS))
+        return sorted(found, key=lambda function: function.lineno)
+
+    @cached_property
+    def logging(self) -> frozenset[int]:
+        """The lines of statements that only print or log. No run depends on what they read."""
+        statements = [node for node in ast.walk(self.source.tree) if isinstance(node, ast.stmt)]
+        logs = filter(self._logs, statements)
+        lines = frozenset(line for each in logs for line in range(each.lineno, (each.end_lineno or 0) + 1))
+        return lines - {each.lineno for each in statements if not self._logs(each)}
+
+    def _logs(self, statement: ast.stmt) -> bool:
+        is_call = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call)
+        name = name_of(statement.value.func) if is_call else ""  # type: ignore[attr-defined]
+        return name in LOGGING and all(function.name != name for function in self.functions)
+
+    def reached_from(self, rule: str) -> list[Function]:
+        """A rule, and then the functions that it names, directly or through others."""
+        reached = [function for function in self.functions if function.name == rule]
+        for function in reached:  # it grows meanwhile
+            names = set(map(name_of, ast.walk(function)))
+            reached += [other for other in self.functions if other.name in names and other not in reached]
+        return reached
+
+    def lines(self, functions: list[Function], fits: Callable[[ast.AST], bool]) -> Iterator[int]:
+        """The lines in the bodies of these functions that have such a node, except those that only log."""
+        for function in functions:
+            nodes = (node for statement in function.body for node in ast.walk(statement))
+            yield from sorted({node.lineno for node in nodes if hasattr(node, "lineno") and fits(node)} - self.logging)
+
+    def depends_on(self, function: Function, name: str) -> bool:
+        """Whether a function reads this variable for anything but to change it, or to print it."""
+        statements = (node for node in ast.walk(function) if isinstance(node, ast.Expr | ast.AugAssign | ast.Assign))
+        writing = {node.lineno for node in statements if _only_changes(node, name)}
+        return bool(set(self.lines([function], mentions(name))) - writing)
+
+
+def _only_changes(statement: ast.Expr | ast.AugAssign | ast.Assign, name: str) -> bool:
+    if isinstance(statement, ast.Expr):
+        return changes(name)(statement.value)
+    targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+    return all(any(map(mentions(name), ast.walk(target))) for target in targets)
+
+
+def first_place(texts: list[Text], rule: str, *wanted: Callable[[ast.AST], bool]) -> str:
+    """Where a rule has the first of the `wanted` nodes, else where it begins. Without a rule: in any function."""
+    reached = [(text, text.reached_from(rule) if rule else text.functions) for text in texts]
+    found = [(text, line) for fits in wanted for text, functions in reached for line in text.lines(functions, fits)]
+    found += [(text, functions[0].lineno) for text, functions in reached if functions]
+    return place(found[0][0].source.file, found[0][1]) if found else tr("in a class that yours inherits from")
+
+
+def calls(name: str) -> Callable[[ast.AST], bool]:
+    """Recognises ``name(...)`` and ``something.name(...)``."""
+    return lambda node: isinstance(node, ast.Call) and name_of(node.func) == name
+
+
+def mentions(name: str) -> Callable[[ast.AST], bool]:
+    """Recognises ``name`` and ``something.name``."""
+    return lambda node: name_of(node) == name
+
+
+def changes(name: str) -> Callable[[ast.AST], bool]:
+    """Recognises ``name = ...``, ``self.name += ...``, ``name[key].add(...)`` and the like."""
+
+    def fits(node: ast.AST) -> bool:
+        is_stored = name_of(node) == name and isinstance(getattr(node, "ctx", None), ast.Store)
+        return is_stored or any(name_of(part) == name for changed in changed_by(node) for part in ast.walk(changed))
+
+    return fits

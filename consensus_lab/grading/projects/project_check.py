@@ -14,7 +14,7 @@ from consensus_lab.grading.authoring.lesson_check import LessonReport, Problem, 
 from consensus_lab.grading.lessons import FILES, SOLUTIONS, WRONG, Lesson
 from consensus_lab.grading.projects.bank import Answer, graded, known_bugs, solutions
 from consensus_lab.grading.reports import Report
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.warm_process import warm_start
 
 
 def check_project(

@@ -25,11 +25,18 @@ from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, plan_of
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
-from consensus_lab.grading.findings import LOOK, NeverEnds, NotWritten, Refuted, rule_that_raised
+from consensus_lab.grading.findings import (
+    LOOK,
+    NeverEnds,
+    NotWritten,
+    Printed,
+    Refuted,
+    printed_lines,
+    rule_that_raised,
+)
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.printing import Printed, printed_lines
 from consensus_lab.grading.projects.guards import GUARDS
-from consensus_lab.grading.promises.slips import what_raised
+from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import MICROSECOND

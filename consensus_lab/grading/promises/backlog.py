@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.grading.promises.trial import Broken, Trial
-from consensus_lab.grading.same_marks import probes
+from consensus_lab.grading.runner import probes
 from consensus_lab.language.sentences import tr
 
 LONG = 300

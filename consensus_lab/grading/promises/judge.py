@@ -46,9 +46,8 @@ from hypothesis import strategies as st
 from hypothesis.errors import Flaky, HypothesisException, InvalidArgument
 from hypothesis.strategies import SearchStrategy
 
-from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, overridden_by
+from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Printed, Refuted, overridden_by
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.printing import Printed
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.smallest import Failed, Plan, smallest
 from consensus_lab.grading.promises.trial import Broken, Trial, brief

@@ -19,11 +19,12 @@ from consensus_lab.grading.findings import (
     Finding,
     NeverEnds,
     NotWritten,
+    Printed,
     Refuted,
+    printed_lines,
     rule_that_raised,
 )
-from consensus_lab.grading.printing import Printed, printed_lines
-from consensus_lab.grading.promises.slips import with_advice
+from consensus_lab.grading.promises.common_errors import with_advice
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
@@ -142,7 +143,7 @@ class Trial:
         failure = (NeverEnds if endless else Refuted)(
             "\n".join([headline, *(f"  {line}" for line in lines)]), case=self
         )
-        failure.__context__ = error  # for `grading.same_marks.control`
+        failure.__context__ = error  # for `grading.runner.control`
         return failure
 
     def _when(self) -> str:

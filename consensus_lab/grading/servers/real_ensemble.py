@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import os
+import shutil
 import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -17,15 +18,45 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.recipe_checks import ASKED, not_written
 from consensus_lab.grading.servers.aimed_faults import Failed, Faults
-from consensus_lab.grading.servers.apache import ApacheProcess
 from consensus_lab.grading.servers.ensemble_clients import Work
 from consensus_lab.grading.servers.trial_process import SIZE, Outcome, begin_trial, judge_and_end, outcome_of
-from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.serve.server_process import ServerProcess
+
+# -- apache ------------------------------------------------------------------------------------------------------------
+# Apache's ZooKeeper server, where it is installed, as a member of a student's ensemble.
+
+DEBIAN = Path("/usr/share/java/zookeeper.jar")
+"""Where Debian's and Ubuntu's package `zookeeper` puts it."""
+QUICK = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+"""A server that lives for seconds needs little memory, and no compiled code at its best."""
+
+
+def classes() -> str:
+    """Java's class path for the server: of the folder $ZK_JARS, or of Debian's package. Empty without either."""
+    if shutil.which("java") is None:
+        return ""
+    if "ZK_JARS" in os.environ:
+        return f"{os.environ['ZK_JARS']}/*"
+    return str(DEBIAN) if DEBIAN.exists() else ""
+
+
+class ApacheProcess(ServerProcess):
+    """One of Apache's servers."""
+
+    takes_orders = False
+
+    def program(self, config: str) -> list[str]:
+        main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+        return ["java", *QUICK, "-cp", classes(), main, config]
+
+
+# -- real ensemble -----------------------------------------------------------------------------------------------------
 
 OURS = 2  # the student's server, if the others are Apache's
 BESIDE_APACHE = "--beside-apache"

@@ -20,7 +20,7 @@ from tempfile import TemporaryFile, mkdtemp
 from typing import NamedTuple, NoReturn
 
 from consensus_lab.grading.findings import NotJudged
-from consensus_lab.grading.process_limits import no_limits
+from consensus_lab.grading.runner.process_limits import no_limits
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr

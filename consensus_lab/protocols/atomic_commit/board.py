@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.facts import Arrival, Fact, Wording
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival, Fact, Wording
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid
 from consensus_lab.protocols.atomic_commit.invariants import unwilling_in
 from consensus_lab.protocols.atomic_commit.messages import Begin, Commit
 

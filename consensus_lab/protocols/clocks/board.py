@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, remembered, tone_number
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Look, remembered, tone_number
 from consensus_lab.protocols.clocks.messages import Deposit, Double, Reached, Stamped, in_short
 
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Decide, View
-from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of, unwritten
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of, unwritten
 from consensus_lab.protocols.copies.messages import (
     Found,
     Get,

@@ -10,9 +10,9 @@ from collections.abc import Collection, Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, remembered, tone_number
 from consensus_lab.kernel.quorum import Hierarchical, Quorum, Weighted
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Names, remembered, tone_number
 from consensus_lab.protocols.election.elector import FINALIZE_WAIT
 from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote
 from consensus_lab.protocols.election.sentences import WORDING, phase, say

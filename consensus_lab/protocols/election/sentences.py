@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from consensus_lab.kernel import Address, Disconnected, View
-from consensus_lab.kernel.facts import DETAIL, RESULT, Fact, Wording, fact, told
-from consensus_lab.kernel.picture import QUIET, Delivery, Event
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Fact, Wording, fact, told
+from consensus_lab.presentation.picture import QUIET, Delivery, Event
 from consensus_lab.protocols.election import messages as m
 from consensus_lab.protocols.election.messages import State
 

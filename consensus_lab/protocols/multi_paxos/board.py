@@ -6,8 +6,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
 from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos.messages import Command, LeaseEnds, Returned, State, in_short
 from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say

@@ -7,9 +7,9 @@ from typing import Any
 
 from consensus_lab.kernel import View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
-from consensus_lab.kernel.picture import QUIET
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
+from consensus_lab.presentation.picture import QUIET
 from consensus_lab.protocols.multi_paxos import ledger
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.messages import in_short

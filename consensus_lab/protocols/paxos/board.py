@@ -9,8 +9,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
 from consensus_lab.language.sentences import counted, tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Prepare, Round, State
 from consensus_lab.protocols.paxos.sentences import WORDING, phase, say

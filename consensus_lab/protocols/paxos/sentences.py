@@ -7,8 +7,8 @@ from typing import Any
 
 from consensus_lab.kernel import CLIENT
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos import messages as m
 

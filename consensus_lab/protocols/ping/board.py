@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, not_on_disk, remembered
 from consensus_lab.protocols.ping.invariants import SERVER
 from consensus_lab.protocols.ping.messages import AnswerOverdue, Book, Booked, Done, Failure, Refused, Request, Success
 

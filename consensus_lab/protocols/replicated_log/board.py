@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
-from consensus_lab.kernel.stored import Fields, fields_on_disk, logs_of, parts_of
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, tone_number
+from consensus_lab.presentation.server_logs import Fields, fields_on_disk, logs_of, parts_of
 from consensus_lab.protocols.replicated_log.application import commands_in
 from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Unconfirmed
 from consensus_lab.protocols.replicated_log.deliveries import Command, Deliveries, name_of

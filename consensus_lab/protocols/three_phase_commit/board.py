@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording
-from consensus_lab.kernel.picture import Board
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording
+from consensus_lab.presentation.picture import Board
 from consensus_lab.protocols import commitment_board
 from consensus_lab.protocols.three_phase_commit import messages as m
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Disconnected, View
-from consensus_lab.kernel.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact, new_decisions
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact, new_decisions
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, not_on_disk, remembered, unwritten
 from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.messages import (
     Balances,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus_lab.kernel.facts import Arrival, Fact, Wording
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival, Fact, Wording
 from consensus_lab.protocols import commitment_board
 from consensus_lab.protocols.commitment_board import board
 from consensus_lab.protocols.paxos.sentences import refusal

@@ -13,7 +13,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import (
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import (
     Board,
     Brace,
     Chip,
@@ -25,7 +26,6 @@ from consensus_lab.kernel.picture import (
     remembered,
     tone_number,
 )
-from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.board import board as votes
 from consensus_lab.protocols.election.board import following, role
 from consensus_lab.protocols.zab import messages as m

@@ -7,9 +7,9 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.facts import DETAIL, RESULT, Fact, Wording, fact, told
-from consensus_lab.kernel.picture import QUIET, Delivery, Event, Names, unwritten
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Fact, Wording, fact, told
+from consensus_lab.presentation.picture import QUIET, Delivery, Event, Names, unwritten
 from consensus_lab.protocols.election import sentences as election
 from consensus_lab.protocols.election.messages import Closed, ConnectTimeout, Follow
 from consensus_lab.protocols.zab import messages as m

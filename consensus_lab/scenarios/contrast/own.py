@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import protocol_reference
-from consensus_lab.kernel.typed_text import key_of
+from consensus_lab.language.typed_text import key_of
 from consensus_lab.scenarios.catalogue import all_protocols, protocol, protocols
 from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.costs import settled

@@ -19,10 +19,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Address, Decision, Links
-from consensus_lab.kernel.bad_input import cited
 from consensus_lab.kernel.process import can_lead
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.kernel.typed_text import key_of, plain, prose
+from consensus_lab.language.bad_input import cited
+from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.did_you_mean import suggest

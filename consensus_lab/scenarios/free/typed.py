@@ -12,8 +12,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.typed_text import plain
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_text import plain
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.user_files import BadInput

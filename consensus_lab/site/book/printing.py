@@ -12,13 +12,13 @@ from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 
-from consensus_lab.kernel.extras import install_command
+from consensus_lab.installation import install_command
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import end_group, start_group
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.edition import CHINESE
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 BROWSERS = (
     *("google-chrome", "chromium", "chromium-browser", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),

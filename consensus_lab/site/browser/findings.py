@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from consensus_lab.board.default import role_of
+from consensus_lab.board.style import role_of
 from consensus_lab.check import Verdict
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.display import message_text

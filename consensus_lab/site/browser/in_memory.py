@@ -14,7 +14,7 @@ from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
-from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
+from consensus_lab.zookeeper.simulation.live_client import PendingAnswer
 
 NOW = Now(wall=1_700_000_000_000, elapsed=86_400_000)
 """The server's machine has been up for one day."""

@@ -6,8 +6,8 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, language, tr
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.reading import BadChoice

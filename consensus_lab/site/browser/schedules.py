@@ -13,7 +13,7 @@ from typing import Any
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.claims import Always
 from consensus_lab.kernel import Cast, Invariant, Links
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.descriptor import descriptor_of

@@ -10,7 +10,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.zookeeper.client import ZnodeStat, ZookeeperError
@@ -20,9 +20,7 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
-from consensus_lab.zookeeper.shell import commands, rights, text
-
-__all__ = ["after_lines", "rights"]  # importing it adds its commands
+from consensus_lab.zookeeper.shell import commands, text
 
 LEFT_OUT = ("tree", "reconfig", "config")
 """The page draws the tree itself, and this server is in no ensemble."""

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Scene
-from consensus_lab.kernel.picture import Board
+from consensus_lab.presentation.picture import Board
 
 
 class Control(NamedTuple):

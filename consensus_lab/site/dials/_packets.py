@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import is_dataclass
 from typing import Any
 
-from consensus_lab.kernel.picture import Field, Tone
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Field, Tone
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.wire import records as r

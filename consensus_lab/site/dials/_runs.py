@@ -11,7 +11,7 @@ from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Seeded
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 
 def played(protocol: str, parameters: str, lines: Iterable[str], board: str = "") -> Performance:

@@ -6,9 +6,9 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.zab import CutsNobodysLog
+from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.messages import DIFF, PROPOSAL, SNAP, TRUNC, Zxid
 from consensus_lab.sim import Deliver

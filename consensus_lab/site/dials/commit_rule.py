@@ -6,10 +6,10 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.board.scenes import scene_of
-from consensus_lab.board.well_formed import well_formed
-from consensus_lab.kernel.picture import Chip
+from consensus_lab.board.style import well_formed
 from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.zab import CommitsOnOneDisk, WaitsForEveryDisk
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.board import clients
 from consensus_lab.sim import World

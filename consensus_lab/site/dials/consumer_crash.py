@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.sim import Crash, World
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._runs import stage_of

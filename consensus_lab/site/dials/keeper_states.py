@@ -5,8 +5,8 @@ from __future__ import annotations
 from concurrent.futures import Future
 from typing import Any, NamedTuple
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, Tone
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Tone
 from consensus_lab.site.browser.in_memory import NOW, InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._packets import create

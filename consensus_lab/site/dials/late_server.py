@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any, NamedTuple
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid
 from consensus_lab.protocols.zab.evidence import peers
 from consensus_lab.sim import Deliver, Reset, Submit, World
 from consensus_lab.site.dials import Control, Dial, Shown

@@ -14,12 +14,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from typing import Any
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid
 from consensus_lab.site.browser.in_memory import InMemory, ring
 from consensus_lab.site.dials import Control, Dial, Shown
-from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
-from consensus_lab.zookeeper.client.event_thread import EventThread
+from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession, EventThread
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import WatchedEvent
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager, Watching

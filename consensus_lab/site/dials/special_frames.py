@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import Board, Bytes
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Bytes
 from consensus_lab.site.browser.in_memory import NOW, InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._packets import create, frame_fields

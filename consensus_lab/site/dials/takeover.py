@@ -6,9 +6,9 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.board.slide import Card, Scene
-from consensus_lab.board.well_formed import well_formed
-from consensus_lab.kernel.picture import Chip
+from consensus_lab.board.style import well_formed
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._runs import played

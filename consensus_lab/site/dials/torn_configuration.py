@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from consensus_lab.kernel.picture import Chip
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Submit, World
 from consensus_lab.site.dials import Control, Dial, Shown

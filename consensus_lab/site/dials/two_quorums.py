@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from consensus_lab.kernel.picture import Chip, Grid, Names, tone_of
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip, Grid, Names, tone_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import ledger
 from consensus_lab.protocols.paxos.board import board

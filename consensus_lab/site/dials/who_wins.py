@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.language.sentences import tr
 from consensus_lab.mutants.election import LargestNumberFirst, LongestLogFirst
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.protocols import election
 from consensus_lab.protocols.election.board import role
 from consensus_lab.site.dials import Control, Dial, Shown

@@ -19,7 +19,7 @@ from typing import Any, BinaryIO
 from platformdirs import user_cache_path
 
 from consensus_lab.grading.lessons import Lesson, course
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH, speaking
 from consensus_lab.site.build import MARK, build, refuse_unfit
 from consensus_lab.site.package_cache import folder_checksum

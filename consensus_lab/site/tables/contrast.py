@@ -6,7 +6,7 @@ from consensus_lab.grading.choices import markdown_table
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.contrast import load_contrast, rows
 from consensus_lab.scenarios.contrast.result import HEADINGS
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 
 def contrast_table(name: str) -> str:

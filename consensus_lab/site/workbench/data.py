@@ -13,9 +13,9 @@ from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.guides import whole_handout
 from consensus_lab.site.handouts import CHAPTERS, NEEDS_SERVERS
+from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.handout import as_html, task_of
 
 FOLDER = "work"

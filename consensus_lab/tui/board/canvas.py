@@ -14,7 +14,7 @@ from textual.message import Message
 from textual.strip import Strip
 from textual.widget import Widget
 
-from consensus_lab.board.colours import COLOURS
+from consensus_lab.board.legend import COLOURS
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.colours import Colours
 

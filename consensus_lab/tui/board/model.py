@@ -11,20 +11,19 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from functools import lru_cache
 
+from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Slide
-from consensus_lab.board.waves import CALM
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep
 from consensus_lab.sim.world import Pick
-from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.describe import branch_name, describe_error
 from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes, open_questions, proofs, take_votes
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import Branch, Session
 
 AT_ONCE = 1_000
 """The steps of a long trace that are read before its first round is shown. No round reaches across their end."""

@@ -25,7 +25,7 @@ from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.what_if import MENUS, Line
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.help import HelpDialog
-from consensus_lab.tui.screens.invariants import InvariantsDialog
+from consensus_lab.tui.screens.reports import InvariantsDialog
 
 MOVES = {"left": -1, "up": -1, "right": 1, "down": 1}
 SPEEDS = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0)

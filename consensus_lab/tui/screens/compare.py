@@ -17,9 +17,8 @@ from consensus_lab.tui.comparison import Comparison
 from consensus_lab.tui.screens.dialog import Dialog
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.lanes import LaneHeads
 from consensus_lab.tui.widgets.pane import Pane
-from consensus_lab.tui.widgets.space_time import SpaceTimeView
+from consensus_lab.tui.widgets.space_time import LaneHeads, SpaceTimeView
 
 
 class CompareScreen(Dialog[None]):

@@ -12,17 +12,13 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.layout import SHORT, TALL, Layout, arrange
 from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.bar import Bar
+from consensus_lab.tui.widgets.bar import Bar, Status
 from consensus_lab.tui.widgets.branches import Branches
-from consensus_lab.tui.widgets.display import Display
-from consensus_lab.tui.widgets.lanes import LaneHeads
-from consensus_lab.tui.widgets.nodes import Nodes
+from consensus_lab.tui.widgets.nodes import Display, Nodes
 from consensus_lab.tui.widgets.pane import Pane
 from consensus_lab.tui.widgets.queue import Hint, Queue
-from consensus_lab.tui.widgets.rule import Rule
-from consensus_lab.tui.widgets.space_time import SpaceTimeView
-from consensus_lab.tui.widgets.status import Status
-from consensus_lab.tui.widgets.why import Why
+from consensus_lab.tui.widgets.space_time import LaneHeads, SpaceTimeView
+from consensus_lab.tui.widgets.why import Rule, Why
 
 
 class Diagram(Vertical):

@@ -6,14 +6,27 @@ from collections.abc import Iterator
 
 from rich.text import Text
 
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.line_breaks import columns
+from consensus_lab.language.sentences import counted, tr, translated
+from consensus_lab.scenarios.progress import (
+    Wait,
+    as_blocked,
+    blocked,
+    described,
+    goal_text,
+    held_up,
+    meetings,
+    open_goals,
+    waits,
+)
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.sim.step_sentences import listed
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.describe import clock
 from consensus_lab.tui.live import LiveSession
+from consensus_lab.tui.session import Session
 from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.pane import Line, Pane, fitting
-from consensus_lab.tui.widgets.status import in_short
+from consensus_lab.tui.widgets.pane import Line, Pane, fitting, styled
 
 MOST_OF_A_NAME = 30
 """A branch is named after its first choice, which can contain a long message."""
@@ -98,3 +111,83 @@ class Bar(Pane, can_focus=False):
             return Text(f"✗ {' '.join(violated)}", colours["violated"])
         words = tr("✓ 1 invariant") if count == 1 else tr("✓ {count} invariants", count=count)
         return Text((words if named else "✓") if count else "", colours["holds"])
+
+
+# -- status ------------------------------------------------------------------------------------------------------------
+# The two lines below the bar: a violation, who is blocked, or the goals; then quorums, and the costs so far.
+
+LOOK_BACK = 300
+"""Before a run is shown as a success, so many of its last steps are searched for a violation that has passed."""
+
+
+class Status(Pane, can_focus=False):
+    """Where there is less room, whole parts are left out, the least important first."""
+
+    def compose_lines(self, model: ViewModel, colours: Colours, width: int) -> list[Line]:
+        words, colour = headline(model.session)
+        first = Text(f" {fitting(words, width - 2)}", colours[colour])
+        return [(first, None), (_progress(model, colours, width - 2), None)]
+
+
+def in_short(model: ViewModel, colours: Colours) -> Text:
+    """The most important part of both lines in a few words: who is blocked, or else which answers are missing."""
+    stuck = dict.fromkeys(wait.node for wait in waits(model.world) if wait.blocked)
+    if stuck:
+        return Text(as_blocked(model.world, " ".join(stuck)), colours["fault"])
+    return Text(next(map(_needs, _in_quorums(model)), ""), colours["text"])
+
+
+def headline(session: Session) -> tuple[str, str]:
+    """The first line and its colour: what is violated; else who misses somebody; else the goals.
+
+    Many goals are true of a world in which nothing has happened. They count as reached only after a decision, or if
+    they were open at the start.
+    """
+    world = session.world
+    if session.violations:
+        return tr("✗ violated: {names}", names=listed([v.invariant.name for v in session.violations])), "violated"
+    if stuck := blocked(world):
+        return as_blocked(world, stuck), "fault"
+    if waiting := held_up(world):
+        return waiting, "text"
+    still_open = open_goals(world)
+    goals = tr("; ").join(map(goal_text, still_open or world.cast.eventually))
+    if still_open or session.failed_here or not (world.decisions or open_goals(session.start)):
+        return f"{tr('goal: ')}{goals}" if goals else "", "text"
+    for step in range(max(session.cursor - LOOK_BACK, 0), session.cursor):
+        if found := session.violations_at(step):
+            return tr("✗ {name} was violated at step {step}", name=found[0].invariant.name, step=step), "violated"
+    return f"✓ {goals}" if goals else "", "holds"
+
+
+def _progress(model: ViewModel, colours: Colours, width: int) -> Text:
+    """Quorums on the left, costs on the right: in the most words for which there is room."""
+    quorums, costs = next((way for way in _ways(model) if columns("   ".join(way)) <= width), ("", ""))
+    gap = " " * (width - columns(quorums) - columns(costs))
+    return styled((f" {quorums}{gap}", colours["text"]), (costs, colours["dim"]))
+
+
+def _ways(model: ViewModel) -> Iterator[tuple[str, str]]:
+    """(quorums, costs), the fullest first."""
+    cost, waiting, met = model.session.cost, _in_quorums(model), list(meetings(model.world))
+    costs = [
+        counted(cost.messages, "message"),
+        counted(cost.forced, "forced write"),
+        counted(cost.round_trips, "round trip"),
+    ]
+    yield tr("; ").join([*met, *map(described, waiting)]), "  ".join(costs)
+    parts = [*met, *map(_needs, waiting)]
+    for count in range(len(parts), 0, -1):
+        yield tr("; ").join(parts[:count]), "  ".join(costs)
+    for count in (2, 1, 0):
+        yield "".join(parts[:1]), "  ".join(costs[:count])
+
+
+def _in_quorums(model: ViewModel) -> list[Wait]:
+    """Who waits for the answers of several nodes, and can get them."""
+    return [wait for wait in waits(model.world) if len(wait.awaited.quorum.members) > 1 and wait.missing]
+
+
+def _needs(wait: Wait) -> str:
+    template = "{node} needs 1 more answer" if wait.missing == 1 else "{node} needs {count} more answers"
+    return tr(template, node=wait.node, count=wait.missing)

@@ -7,9 +7,8 @@ from collections.abc import Iterator
 from rich.text import Text
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.branch import Branch
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import Branch, Session
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Line, Pane, fitting
 

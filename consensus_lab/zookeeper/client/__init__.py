@@ -10,7 +10,7 @@ checker. The parts have Apache's names: ConnectStringParser, HostProvider, Clien
 SendThread, EventThread, ClientWatchManager.
 """
 
-from consensus_lab.zookeeper.client.api import ZooKeeper, again
+from consensus_lab.zookeeper.client.api import Transaction, ZooKeeper, again
 from consensus_lab.zookeeper.client.critical_section import enter, leave, write
 from consensus_lab.zookeeper.client.errors import (
     AuthFailedError,
@@ -31,7 +31,7 @@ from consensus_lab.zookeeper.client.errors import (
     SessionExpiredError,
     ZookeeperError,
 )
-from consensus_lab.zookeeper.client.security import (
+from consensus_lab.zookeeper.client.operations import (
     ANYONE_ID_UNSAFE,
     AUTH_IDS,
     CREATOR_ALL_ACL,
@@ -41,7 +41,6 @@ from consensus_lab.zookeeper.client.security import (
     make_digest_acl_credential,
 )
 from consensus_lab.zookeeper.client.states import EventType, KazooState, KeeperState, WatchedEvent, ZnodeStat
-from consensus_lab.zookeeper.client.transaction import Transaction
 from consensus_lab.zookeeper.client.watcher import Watcher
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, Perms, WatcherType

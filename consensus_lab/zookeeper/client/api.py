@@ -9,22 +9,111 @@ A request is sent when the method is called. `await` returns the answer. So seve
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, overload
 
-from consensus_lab.zookeeper.client import arguments, operations, subtrees
-from consensus_lab.zookeeper.client.administration import Administration
-from consensus_lab.zookeeper.client.arguments import AnyACL
-from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn, Host
-from consensus_lab.zookeeper.client.errors import ConnectionLoss, NoNodeError
-from consensus_lab.zookeeper.client.packet import Read
+from consensus_lab.language.bad_input import cited
+from consensus_lab.zookeeper.client import arguments, operations
+from consensus_lab.zookeeper.client.arguments import AnyACL, AsyncOnly
+from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, AuthInfo, ClientCnxn, Host
+from consensus_lab.zookeeper.client.errors import (
+    ConnectionLoss,
+    InvalidACLError,
+    NoAuthError,
+    NodeExistsError,
+    NoNodeError,
+    NotEmptyError,
+    NotReadOnlyCallError,
+    QuotaExceededError,
+    error_for,
+)
+from consensus_lab.zookeeper.client.packet import Packet, Read, Reply
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import STANDS_FOR, KazooState, KeeperState, WatchedEvent, ZnodeStat
-from consensus_lab.zookeeper.client.transaction import Transaction
 from consensus_lab.zookeeper.client.watch_manager import Watching
 from consensus_lab.zookeeper.client.watcher import Watcher
-from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode, CreateMode, WatcherType
-from consensus_lab.zookeeper.wire.paths import ROOT, ancestors
+from consensus_lab.zookeeper.wire.framing import MULTI_END
+from consensus_lab.zookeeper.wire.jute import InputArchive, encode
+from consensus_lab.zookeeper.wire.numbers import MAX_LONG
+from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode, CreateMode, OpCode, WatcherType
+from consensus_lab.zookeeper.wire.paths import ROOT, ancestors, is_valid, parent_of
+from consensus_lab.zookeeper.wire.records import ACL, CheckVersionRequest, ClientInfo, ErrorResponse, MultiHeader
+
+# -- administration ----------------------------------------------------------------------------------------------------
+# The calls about access control and about the ensemble. Recipes seldom need this part of `ZooKeeper`.
+
+
+class Administration:
+    """The part of a client for authentication, access control lists and the configuration of the ensemble."""
+
+    def __init__(self, cnxn: ClientCnxn, send_thread: SendThread, host: Host) -> None:
+        self.cnxn = cnxn
+        self._send_thread = send_thread
+        self._host = host
+        self._submit = cnxn.queue_packet
+        self.default_acl: Sequence[AnyACL] | None = None  # of new nodes; None opens them to everybody
+
+    def add_auth(self, scheme: str, credential: str) -> Awaitable[bool]:
+        """Authenticate this client: ``await zk.add_auth("digest", "alice:secret")``."""
+        if not isinstance(scheme, str) or not isinstance(credential, str):
+            raise TypeError("a scheme and a credential are text: write add_auth('digest', 'alice:secret')")
+        reply: Reply = self._host.future()
+        self._send_thread.add_auth(AuthInfo(scheme, credential.encode(), reply))
+        return reply
+
+    def get_acls(self, path: str) -> Awaitable[tuple[list[ACL], ZnodeStat]]:
+        """The access control list of a node, and its stat."""
+        return self._submit(operations.get_acl(self._real(path)))
+
+    def set_acls(self, path: str, acls: Sequence[AnyACL], version: int = -1) -> Awaitable[ZnodeStat]:
+        """Set the access control list of a node. `version` is the version of the list."""
+        return self._submit(
+            operations.set_acl(self._real(path), arguments.access_list(acls), arguments.version(version))
+        )
+
+    def who_am_i(self) -> Awaitable[tuple[ClientInfo, ...]]:
+        """The identities of this client on the server, each with a scheme and a name."""
+        return self._submit(operations.who_am_i())
+
+    def get_ephemerals(self, prefix: str = ROOT) -> Awaitable[tuple[str, ...]]:
+        """The ephemeral nodes of this session whose paths begin with `prefix`."""
+        packet = operations.get_ephemerals(self._real(prefix))
+        read = packet.read
+        packet.read = lambda data, at, end: tuple(map(self.cnxn.unchroot, read(data, at, end)))
+        return self._submit(packet)
+
+    def get_all_children_number(self, path: str) -> Awaitable[int]:
+        """The number of nodes below a node."""
+        return self._submit(operations.get_all_children_number(self._real(path)))
+
+    def reconfig(
+        self, joining: str | None, leaving: str | None, new_members: str | None, from_config: int = -1
+    ) -> Awaitable[tuple[bytes, ZnodeStat]]:
+        """Change the members of the ensemble. Returns the new configuration as text, and the stat of its node."""
+        if not all(isinstance(servers, str | None) for servers in (joining, leaving, new_members)):
+            raise TypeError("servers are text with commas, or None: write reconfig(None, '4,5', None)")
+        version = arguments.version(from_config, MAX_LONG)
+        return self._submit(operations.reconfig(joining, leaving, new_members, version))
+
+    def _access(self, acl: Sequence[AnyACL] | None) -> tuple[ACL, ...] | None:
+        """The access control list of a new node. As in kazoo, an empty one means the default."""
+        return arguments.access_or_open(acl or self.default_acl)
+
+    def _real(self, path: str, *, sequence: bool = False) -> str:
+        """The path as the server knows it. Raises ValueError for an invalid path."""
+        if not isinstance(path, str):
+            raise TypeError(f"a path is text, such as '/lock', not {arguments.shown(path)}")
+        if not is_valid(path + "0" if sequence else path):
+            path = self._repaired(path, sequence)
+        return self.cnxn.chroot + ("" if path == ROOT and self.cnxn.chroot and not sequence else path)
+
+    def _repaired(self, path: str, sequence: bool) -> str:
+        """Refuse an invalid path. In a lesson it is a mistake, such as the name of a child without its parent."""
+        raise ValueError(f"{cited(path)} cannot be a node's path: one is written /lock or /lock/part")
+
+
+# -- api ---------------------------------------------------------------------------------------------------------------
 
 Listener = Callable[[KazooState], object]
 WATCH = "a watch is a Watcher() or a function of one event"
@@ -154,7 +243,7 @@ class ZooKeeper(Administration):
         checks the right to create before it looks for the node: after a refusal, the node may exist all the same.
         """
         path = self._own(path)
-        await subtrees.create_with_parents(self, path, acl)
+        await create_with_parents(self, path, acl)
         return path
 
     def exists(self, path: str, watch: Watching | None = None) -> Awaitable[ZnodeStat | None]:
@@ -174,7 +263,7 @@ class ZooKeeper(Administration):
         if recursive and arguments.flag("recursive", recursive):
             if path == "":
                 raise ValueError("an empty path would delete the whole tree: write '/' if you mean that")
-            return subtrees.delete_with_children(self, self._own(path))
+            return delete_with_children(self, self._own(path))
         real = self._real(path)
         if real == self.cnxn.chroot:
             real = ROOT  # the server refuses its own root, but not that of a chroot
@@ -367,3 +456,143 @@ async def again(call: Callable[..., Awaitable[Any]], *given: Any, **named: Any) 
             return await call(*given, **named)
         except ConnectionLoss:
             pass
+
+
+# -- subtrees ----------------------------------------------------------------------------------------------------------
+# Creates a node with all above it, and deletes one with all below it.
+#
+# Both use a list in place of recursion, because a path may have more parts than Python's stack has frames.
+
+
+async def create_with_parents(zk: ZooKeeper, path: str, acl: Sequence[AnyACL] | None) -> None:
+    missing = [path]
+    while missing:
+        path = missing.pop()
+        try:
+            if path != ROOT or zk.cnxn.chroot:
+                await zk.create(path, acl=acl)
+        except NodeExistsError:
+            pass
+        except NoNodeError:
+            if path == ROOT:  # a missing chroot is made, but nothing above it
+                raise
+            missing += [path, parent_of(path) or ROOT]
+        except (NoAuthError, InvalidACLError, NotReadOnlyCallError, QuotaExceededError):
+            if not await zk.exists(path):
+                raise
+
+
+async def delete_with_children(zk: ZooKeeper, path: str) -> bool:
+    left = [(path, False)]
+    while left:
+        path, is_emptied = left.pop()
+        try:
+            if not is_emptied:
+                names = await zk.get_children(path)
+                left += [(path, True), *((f"{path.rstrip('/')}/{name}", False) for name in reversed(names))]
+            elif path != ROOT:
+                await zk.delete(path)
+        except NoNodeError:
+            pass
+        except NotEmptyError:
+            left.append((path, False))
+    return True
+
+
+# -- transaction -------------------------------------------------------------------------------------------------------
+# Several writes that are done together or not at all.
+#
+#     results = await zk.transaction().check("/config", 3).set_data("/config", b"new").create("/config/note").commit()
+#
+# Or ``async with zk.transaction() as changes:``, which commits at its end unless the block has done so. As in kazoo the
+# results are a list. Where one write was refused, each has its error in its place: RolledBackError before it,
+# RuntimeInconsistency behind it.
+
+STAT_SIZE = operations.STAT.size
+
+
+class Transaction(AsyncOnly):
+    """Collects writes. `submit` sends a packet, `real` adds the client's chroot to a path, and `access` gives the
+    access control list of a new node.
+    """
+
+    def __init__(
+        self,
+        submit: Callable[[Packet], Awaitable[Any]],
+        real: Callable[..., str],
+        chroot: str,
+        access: Callable[[Sequence[AnyACL] | None], Sequence[ACL] | None] = arguments.access_or_open,
+    ) -> None:
+        self.operations: list[Packet] = []
+        self.results: list[Any] = []
+        self.committed = False  # whether it was sent, with whatever result
+        self._sent = 0  # how many of the operations
+        self._submit = submit
+        self._real = real
+        self._chroot = chroot
+        self._access = access
+
+    def create(
+        self,
+        path: str,
+        value: bytes | None = b"",
+        acl: Sequence[AnyACL] | None = None,
+        ephemeral: bool = False,
+        sequence: bool = False,
+    ) -> Transaction:
+        """Add a create."""
+        real, mode = self._real(path, sequence=sequence), arguments.mode(ephemeral, sequence)
+        return self._add(operations.create(real, arguments.data(value), self._access(acl), mode))
+
+    def delete(self, path: str, version: int = -1) -> Transaction:
+        """Add a delete."""
+        return self._add(operations.delete(self._real(path), arguments.version(version)))
+
+    def set_data(self, path: str, value: bytes | None, version: int = -1) -> Transaction:
+        """Add a set."""
+        return self._add(operations.set_data(self._real(path), arguments.data(value), arguments.version(version)))
+
+    def check(self, path: str, version: int) -> Transaction:
+        """Add a condition: this node has this version."""
+        path, version = self._real(path), arguments.version(version)
+        return self._add(Packet(OpCode.check, encode(CheckVersionRequest(path, version)), path=path))
+
+    def _add(self, operation: Packet) -> Transaction:
+        self.operations.append(operation)
+        return self
+
+    def commit(self) -> Awaitable[list[Any]]:
+        """Carry out all writes or none. Returns the result or the error of each write."""
+        parts = [encode(MultiHeader(operation.type, False, -1)) + operation.body for operation in self.operations]
+        self.committed, self._sent = True, len(parts)
+        body = b"".join([*parts, MULTI_END])
+        return self._submit(Packet(OpCode.multi, body, partial(self._read, [*self.operations])))
+
+    async def __aenter__(self) -> Transaction:
+        self.committed = False
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *error: object) -> None:
+        if kind is None and not self.committed:
+            self.results = await self.commit()
+        elif kind is None and len(self.operations) > self._sent:
+            raise ValueError("a write was added after `commit`, and is not sent: begin a new transaction for it")
+
+    def _read(self, sent: list[Packet], data: bytes, at: int, end: int) -> list[Any]:
+        archive = InputArchive(data, at)
+        results = []
+        for operation in sent:
+            header = archive.read_record(MultiHeader)
+            results.append(self._result(header.type, operation, archive))
+        self.results = results
+        return results
+
+    def _result(self, type: int, operation: Packet, archive: InputArchive) -> Any:
+        if type == OpCode.error:
+            return error_for(archive.read_record(ErrorResponse).err, operation.path)
+        if type == OpCode.create:
+            return (archive.read_ustring() or "")[len(self._chroot) :]
+        if type == OpCode.set_data:
+            archive.at += STAT_SIZE
+            return operations.read_stat(bytes(archive.data), archive.at - STAT_SIZE, archive.at)
+        return True

@@ -7,7 +7,7 @@ from math import inf
 from sys import float_info
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.kernel.bad_input import MOST_CITED
+from consensus_lab.language.bad_input import MOST_CITED
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, Id

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 
 DEFAULT_PORT = 2181

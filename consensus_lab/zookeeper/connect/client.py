@@ -8,11 +8,11 @@ import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Self
+from typing import Any, Generic, NoReturn, Self, TypeVar, cast
 
 from kazoo.exceptions import KazooException
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.language.bad_input import cited
 from consensus_lab.zookeeper.client import (
     ConnectionLoss,
     KazooState,
@@ -22,25 +22,73 @@ from consensus_lab.zookeeper.client import (
     Transaction,
     WatchedEvent,
     Watcher,
+    WatcherType,
     ZooKeeper,
     operations,
 )
 from consensus_lab.zookeeper.client.api import WATCH, Listener
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.client.cnxn import SERVING
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.packet import Packet
-from consensus_lab.zookeeper.client.watch_manager import Watching
-from consensus_lab.zookeeper.connect import kazoo_locks, kazoo_recipes, watches
-from consensus_lab.zookeeper.connect.callbacks import is_unfinished, outcome
-from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, do_in, in_another_thread, self_starting
-from consensus_lab.zookeeper.connect.connection import Connection
+from consensus_lab.zookeeper.client.watch_manager import MEANT, ONCE, Watching, WatchKind
+from consensus_lab.zookeeper.connect import kazoo_recipes, watches
+from consensus_lab.zookeeper.connect.calls import (
+    Answer,
+    Runnable,
+    begin_in,
+    do_in,
+    in_another_thread,
+    is_unfinished,
+    outcome,
+    self_starting,
+)
+from consensus_lab.zookeeper.connect.connection import Connection, ask
 from consensus_lab.zookeeper.connect.errors import ConfigurationError, InvalidPath, NotAFunction
 from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parsed, read_options
-from consensus_lab.zookeeper.connect.shortcuts import WithClient, at_once, missing
-from consensus_lab.zookeeper.connect.unused_watches import UnusedWatches
-from consensus_lab.zookeeper.connect.words import ask
 from consensus_lab.zookeeper.recipes.basics import check_timeout
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
+
+# -- shortcuts ---------------------------------------------------------------------------------------------------------
+# kazoo's other names for what a client has: `zk.get_async(path)` for a call, `zk.Lock(path)` for a recipe.
+
+T = TypeVar("T")
+
+
+def at_once(name: str) -> Callable[..., Answer]:
+    """The method `name_async`. The call begins at once, also if it consists of several requests."""
+
+    def call(self: Any, *given: Any, **named: Any) -> Answer:
+        method: Callable[..., Awaitable[Any]] = getattr(self, name)
+        return begin_in(self.connection.home, partial(method, *given, **named))
+
+    call.__name__ = f"{name}_async"
+    return call
+
+
+class WithClient(Generic[T]):
+    """Makes `zk.Lock(path, ...)` mean `Lock(zk, path, ...)`, for a class of `connect`."""
+
+    def __init__(self, kind: Callable[..., T]) -> None:
+        self.kind = kind
+
+    def __get__(self, zk: Client | None, owner: type | None = None) -> Callable[..., T]:
+        return self.kind if zk is None else partial(self._make, zk)
+
+    def _make(self, zk: Client, path: str, *given: Any, **named: Any) -> T:
+        return self.kind(zk, zk.normal(path), *given, **named)
+
+
+def missing(name: str, advice: str) -> property:
+    """A name of kazoo's client that this one does not have. It raises AttributeError with what to write."""
+
+    def refuse(self: object) -> NoReturn:
+        raise AttributeError(f"this client has no {name}: {advice}")
+
+    return property(refuse)
+
+
+# -- client ------------------------------------------------------------------------------------------------------------
 
 VERSION = re.compile(r"^\s*zookeeper[. ]version\s*[=:]\s*(\d+(?:\.\d+)+)", re.IGNORECASE | re.MULTILINE)
 """In the answers to `envi` and to `srvr`."""
@@ -285,15 +333,15 @@ class Client(ZooKeeper, AsyncOnly, Runnable):
     Barrier = WithClient(kazoo_recipes.Barrier)
     Counter = WithClient(kazoo_recipes.Counter)
     DoubleBarrier = WithClient(kazoo_recipes.DoubleBarrier)
-    Election = WithClient(kazoo_locks.Election)
-    Lock = WithClient(kazoo_locks.Lock)
+    Election = WithClient(kazoo_recipes.Election)
+    Lock = WithClient(kazoo_recipes.Lock)
     LockingQueue = WithClient(kazoo_recipes.LockingQueue)
     Party = WithClient(kazoo_recipes.Party)
     Queue = WithClient(kazoo_recipes.Queue)
-    ReadLock = WithClient(kazoo_locks.ReadLock)
-    Semaphore = WithClient(kazoo_locks.Semaphore)
+    ReadLock = WithClient(kazoo_recipes.ReadLock)
+    Semaphore = WithClient(kazoo_recipes.Semaphore)
     ShallowParty = WithClient(kazoo_recipes.ShallowParty)
-    WriteLock = WithClient(kazoo_locks.WriteLock)
+    WriteLock = WithClient(kazoo_recipes.WriteLock)
 
     handler = missing(
         "handler",
@@ -349,3 +397,55 @@ def connect(servers: Hosts = LOCAL, timeout: float = 10.0, *, patience: float = 
     if "hosts" in options and servers != LOCAL:
         raise TypeError("`hosts` is another name for `servers`: give the servers once")
     return Client(read_options(options.pop("hosts", servers), timeout, patience=patience, **options))
+
+
+# -- unused watches ----------------------------------------------------------------------------------------------------
+# Takes back the watches of a wait that has ended, in the client and on the server.
+#
+# A server has one watch for each path and connection, however many watchers share it. So it is told only when no
+# watcher is left, and no read with one is under way. A later read sets the watch again, because requests keep their
+# order.
+
+TYPES = {kind: type for type in (WatcherType.Data, WatcherType.Children) for kind in MEANT[type]}
+PERSISTENT = (WatchKind.PERSISTENT, WatchKind.PERSISTENT_RECURSIVE)
+"""Apache's servers before 3.9 remove these together with any other watch of their path."""
+
+
+class UnusedWatches:
+    """Paths are those of the server."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection, self._cnxn = connection, connection.cnxn
+        self._dropped: dict[tuple[str, WatcherType], None] = {}
+
+    def drop(self, watcher: Watching, path: str) -> None:
+        """This watcher needs no more events of this path."""
+        cnxn = self._cnxn
+        for kind in ONCE:
+            if cnxn.watch_manager.unregister(kind, path, watcher):
+                self._note(path, kind)
+        for packet in (*cnxn.pending_queue, *cnxn.outgoing_queue):
+            if packet.watcher == watcher and packet.path == path and packet.kind in ONCE:
+                packet.watcher = None
+                if not packet.xid and packet.reply.done():  # it was cancelled before it was sent
+                    cnxn.outgoing_queue.remove(packet)
+                else:
+                    self._note(path, packet.kind)
+
+    def _note(self, path: str, kind: WatchKind) -> None:
+        """Wait for the next turn of the event loop: a loop that watches again at once then needs no request."""
+        if not self._dropped and not self._connection.loop.is_closed():
+            self._connection.loop.call_soon(self._tell_server)
+        self._dropped[path, TYPES[kind]] = None
+
+    def _tell_server(self) -> None:
+        cnxn, dropped, self._dropped = self._cnxn, self._dropped, {}
+        packets = (*cnxn.pending_queue, *cnxn.outgoing_queue)
+        asked = {(packet.path, packet.kind) for packet in packets if packet.watcher is not None}
+        for path, type in dropped:
+            if cnxn.state not in SERVING and all(packet.path != path for packet in packets):
+                continue  # the next server never hears of this watch
+            kinds = (*MEANT[type], *PERSISTENT)
+            if not any(path in cnxn.watch_manager.watches[kind] or (path, kind) in asked for kind in kinds):
+                answer = cast(Answer, cnxn.queue_packet(operations.remove_watches(path, type)))
+                answer.add_done_callback(Answer.successful)  # it is no error if the watch has fired in the meantime

@@ -7,17 +7,18 @@ import logging
 import ssl
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
+from functools import partial
+from secrets import token_hex
 from typing import Any
 
 from kazoo.handlers.threading import SequentialThreadingHandler
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.zookeeper.client.arguments import AnyACL, access_list, seconds, shown
 from consensus_lab.zookeeper.client.connect_string import ConnectStringParser
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 from consensus_lab.zookeeper.connect.retry import KazooRetry, retry_from
-from consensus_lab.zookeeper.connect.sasl_options import login
-from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client
+from consensus_lab.zookeeper.wire.digest_md5 import REALM, DigestMd5Client
 from consensus_lab.zookeeper.wire.numbers import MAX_INT, int64
 
 LOCAL = "127.0.0.1:2181"
@@ -168,3 +169,29 @@ def parsed(hosts: Hosts) -> ConnectStringParser:
     return ConnectStringParser(
         servers + slash + "/".join(filter(None, chroot.split("/"))) if servers else slash + chroot
     )
+
+
+# -- sasl options ------------------------------------------------------------------------------------------------------
+# Reads kazoo's `sasl_options`. Of the mechanisms of SASL, only DIGEST-MD5 needs nothing but a user and a password.
+
+MECHANISM = "DIGEST-MD5"
+NEEDED = ("username", "password")
+SERVICE = "zookeeper"
+"""The default of the option `service`."""
+
+
+def login(options: Mapping[str, str]) -> Callable[[], DigestMd5Client]:
+    """Return a function that begins a SASL exchange with a server. Raises BadInput."""
+    mechanism = options.get("mechanism", MECHANISM)
+    if mechanism != MECHANISM:
+        raise BadInput(f"sasl_options: the mechanism {cited(mechanism)} is not supported, only {MECHANISM}")
+    missing = [name for name in NEEDED if name not in options]
+    unknown = options.keys() - {"mechanism", "service", *NEEDED}
+    if missing or unknown:
+        wrong = f"{missing[0]} is missing" if missing else f"there is no option {cited(min(unknown))}"
+        raise BadInput(f"sasl_options: {wrong}; write {{'username': 'alice', 'password': 'secret'}}")
+    return partial(_begin, options["username"], options["password"], options.get("service", SERVICE))
+
+
+def _begin(user: str, password: str, service: str) -> DigestMd5Client:
+    return DigestMd5Client(user, password, service, REALM, token_hex(30))

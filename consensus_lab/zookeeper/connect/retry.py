@@ -16,7 +16,7 @@ from kazoo import exceptions, retry
 from kazoo.retry import ForceRetryError, RetryFailedError
 
 from consensus_lab.zookeeper.client.arguments import shown
-from consensus_lab.zookeeper.connect.callbacks import outcome
+from consensus_lab.zookeeper.connect.calls import outcome
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 
 __all__ = ["ForceRetryError", "KazooRetry", "RetryFailedError", "retry_from"]

@@ -32,9 +32,7 @@ from consensus_lab.zookeeper.client.errors import (
     SessionMovedError,
     ThrottledOpError,
 )
-from consensus_lab.zookeeper.connect.answer import Answer
-from consensus_lab.zookeeper.connect.callbacks import outcome
-from consensus_lab.zookeeper.connect.calls import Runnable, begin_in, do_in
+from consensus_lab.zookeeper.connect.calls import Answer, Runnable, begin_in, do_in, outcome
 from consensus_lab.zookeeper.connect.errors import ConfigurationError
 
 if TYPE_CHECKING:

@@ -10,9 +10,8 @@ import struct
 from zlib import crc32
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
-from consensus_lab.zookeeper.core.data_node import DataNode
-from consensus_lab.zookeeper.core.digest import digested_stat, name_digest
-from consensus_lab.zookeeper.wire.layouts import Layouts
+from consensus_lab.zookeeper.core.data_node import DataNode, digested_stat, name_digest
+from consensus_lab.zookeeper.wire.jute import Layouts
 
 _WRITTEN = Layouts(">{}s8s8s16s8si16s")
 """The digest's input after the path: data, czxid, mzxid, pzxid with ctime, mtime, version, the other three."""

@@ -11,9 +11,8 @@ from collections import deque
 
 from consensus_lab.zookeeper.core.acl_cache import AccessList
 from consensus_lab.zookeeper.core.change_record import ChangeRecord
-from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_node import DataNode, digest_behind, node_digest, replaced
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.digest import digest_behind, node_digest, replaced
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 
 KEPT = 10_000

@@ -7,9 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_node import DataNode, ttl_of
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.ephemeral_type import ttl_of
 from consensus_lab.zookeeper.core.settings import Now, Settings
 
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import struct
+from enum import Enum
+from zlib import crc32
 
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER
 from consensus_lab.zookeeper.wire.jute import NULL, utf8
-from consensus_lab.zookeeper.wire.numbers import INT_MASK
+from consensus_lab.zookeeper.wire.numbers import INT_MASK, LONG_MASK, int64
 from consensus_lab.zookeeper.wire.records import StatPersisted
 
 STAT = struct.Struct(">qqqqIIIqIIq")
@@ -126,3 +127,107 @@ class DataNode:
 def visible_owner(owner: int) -> int:
     """The session that owns a node, as clients see it. It is 0 for containers and nodes with a TTL."""
     return 0 if owner == CONTAINER_OWNER or owner & _TTL_OWNERS == _TTL_OWNERS else owner
+
+
+# -- ephemeral type ----------------------------------------------------------------------------------------------------
+# The owner of a node, stored in one long: none, a session, or the mark of a container or a TTL.
+#
+# Clients see it only if it is a session. (Apache: EphemeralType.java.)
+
+CONTAINER_OWNER = -(2**63)
+_EXTENDED = 0xFF00000000000000
+_RESERVED = 0x00FFFF0000000000
+MAX_TTL = 2**40 - 1
+"""In milliseconds: about 34 years."""
+
+MAX_EXTENDED_SERVER_ID = 254
+"""With extended types on, a session id with the top byte 255 would look like a TTL."""
+
+
+class EphemeralType(Enum):
+    """What deletes a node automatically: nothing, its session's end, the loss of its last child, or its TTL."""
+
+    VOID = "persistent"
+    NORMAL = "ephemeral"
+    CONTAINER = "container"
+    TTL = "ttl"
+
+
+def type_of(owner: int, *, extended: bool) -> EphemeralType:
+    """Return the type of an ephemeral owner.
+
+    Without `extended` (zookeeper.extendedTypesEnabled) there is no TTL. Raises ValueError for an unknown extended type.
+    """
+    if owner == 0:
+        return EphemeralType.VOID
+    if extended and owner & _EXTENDED == _EXTENDED:
+        if owner & _RESERVED:
+            raise ValueError(f"Invalid ephemeralOwner. [{owner & LONG_MASK:x}]")
+        return EphemeralType.TTL
+    return EphemeralType.CONTAINER if owner == CONTAINER_OWNER else EphemeralType.NORMAL
+
+
+def ttl_owner(ttl: int) -> int:
+    """The owner for a time to live in ms. Raises ValueError unless 1 <= ttl <= MAX_TTL."""
+    if not 1 <= ttl <= MAX_TTL:
+        raise ValueError(f"ttl must be positive and cannot be larger than: {MAX_TTL}")
+    return int64(_EXTENDED | ttl)
+
+
+def ttl_of(owner: int) -> int:
+    """The time to live, in ms, in an owner of type TTL."""
+    return owner & MAX_TTL
+
+
+# -- digest ------------------------------------------------------------------------------------------------------------
+# The digest of a tree (version 2): the sum of its nodes' digests, so that a change only costs the digest of one node.
+#
+# Nodes below /zookeeper are not included, because they may differ between servers. (Apache: DigestCalculator.java.)
+
+VERSION = 2
+NOT_IN_DIGEST = "/zookeeper/"
+_STAT = struct.Struct(">qqqqqiiiq")
+
+
+def node_digest(path: str, node: DataNode) -> int:
+    """The CRC32 of a node's path, data and persisted Stat. The root's path is "".
+
+    The node's children and its ACL are not included.
+    """
+    if path.startswith(NOT_IN_DIGEST):
+        return 0
+    return crc32(digested_stat(node), crc32(node.data or b"", crc32(path.encode()) if path != "/" else 0))
+
+
+def name_digest(path: str) -> int | None:
+    """The CRC32 of a path, with which the digests of its nodes begin. None if its nodes are not included."""
+    if path.startswith(NOT_IN_DIGEST):
+        return None
+    return crc32(path.encode()) if path != "/" else 0
+
+
+def digest_behind(name: int | None, node: DataNode) -> int:
+    """The digest of a node, given the CRC32 of its path."""
+    if name is None:
+        return 0
+    return crc32(digested_stat(node), crc32(node.data, name) if node.data else name)
+
+
+def digested_stat(node: DataNode) -> bytes:
+    """The Stat as the digest's input, after path and data."""
+    return _STAT.pack(
+        node.czxid,
+        node.mzxid,
+        node.pzxid,
+        node.ctime,
+        node.mtime,
+        node.version,
+        node.cversion,
+        node.aversion,
+        node.ephemeral_owner,
+    )
+
+
+def replaced(total: int, old: int, new: int) -> int:
+    """The tree's digest after a node's digest changes from `old` to `new`. A missing node has digest 0."""
+    return (total - old + new) & LONG_MASK

@@ -11,9 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ID, READ_ACL_UNSAFE, AccessList, ReferenceCountedACLCache
-from consensus_lab.zookeeper.core.data_node import DataNode
-from consensus_lab.zookeeper.core.digest import node_digest, replaced
-from consensus_lab.zookeeper.core.ephemeral_type import EphemeralType, type_of
+from consensus_lab.zookeeper.core.data_node import DataNode, EphemeralType, node_digest, replaced, type_of
 from consensus_lab.zookeeper.core.quota import LIMIT_NODE, STAT_NODE, QuotaPaths, StatsTrack, stat_path
 from consensus_lab.zookeeper.core.watches import Mode, Watcher, WatchManager
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError

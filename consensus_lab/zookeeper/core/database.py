@@ -9,9 +9,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER, VERSION, ttl_owner
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.digest import VERSION
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, ttl_owner
 from consensus_lab.zookeeper.core.txns import Part
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError

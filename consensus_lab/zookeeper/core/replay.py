@@ -11,9 +11,8 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, OPEN_ID
-from consensus_lab.zookeeper.core.data_node import DataNode
+from consensus_lab.zookeeper.core.data_node import VERSION, DataNode
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.digest import VERSION
 from consensus_lab.zookeeper.core.txns import HEADER, OPEN_LIST, decode_txn
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 

@@ -29,15 +29,12 @@ from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import Connection, Follower, Latency, Read, Served, Take
 from consensus_lab.zookeeper.core.containers import ContainerManager
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.identification import Identification
-from consensus_lab.zookeeper.core.large_requests import LargeRequests
 from consensus_lab.zookeeper.core.processors import Chain, standalone_chain
 from consensus_lab.zookeeper.core.processors.audit import Audit
-from consensus_lab.zookeeper.core.processors.hot import CreateDecoder, HotReads, decode_set_data
 from consensus_lab.zookeeper.core.processors.hot_writes import HotWrites, TakeBatch
-from consensus_lab.zookeeper.core.processors.reads import WAYS, Reads
-from consensus_lab.zookeeper.core.requests import HERE, Request, creates_ephemeral, decode_request
-from consensus_lab.zookeeper.core.session_opening import Admit, SessionOpening
+from consensus_lab.zookeeper.core.processors.reads import WAYS, CreateDecoder, HotReads, Reads, decode_set_data
+from consensus_lab.zookeeper.core.requests import HERE, LargeRequests, Request, creates_ephemeral, decode_request
+from consensus_lab.zookeeper.core.session_opening import Admit, Identification, SessionOpening
 from consensus_lab.zookeeper.core.sessions import Session, SessionTracker
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.wire.errors import Code

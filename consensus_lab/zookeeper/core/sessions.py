@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER
+from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 from consensus_lab.zookeeper.wire.numbers import int64
 

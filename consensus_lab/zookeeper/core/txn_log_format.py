@@ -18,7 +18,7 @@ from typing import NamedTuple
 from zlib import adler32
 
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
-from consensus_lab.zookeeper.wire.records.persistence import FileHeader
+from consensus_lab.zookeeper.wire.records import FileHeader
 
 MAGIC = int.from_bytes(b"ZKLG", "big")
 VERSION = 2

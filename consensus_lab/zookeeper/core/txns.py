@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
-from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.core.data_node import VERSION
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.jute import InputArchive, JuteError, decode, encode, utf8
 from consensus_lab.zookeeper.wire.opcodes import OpCode

@@ -16,8 +16,8 @@ from ipaddress import IPv6Address
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.bad_input import BadInput, cited
 from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.protocols.election.messages import Zxid, address_of
 from consensus_lab.zookeeper.quorum.notifications import long_of
 

@@ -35,3 +35,27 @@ class Refused:
 @message
 class StillComing:
     """A learner's own server reports that more of what it lacks has arrived from the leader."""
+
+
+# -- pacing ------------------------------------------------------------------------------------------------------------
+# Messages by which a running server tells its process that too much waits in memory for the disk.
+
+
+@message
+class WriteSoFar:
+    """A learner has received megabytes, and is not up to date yet. `in_epoch`: whether NEWLEADER was among them."""
+
+    in_epoch: bool
+
+
+@message
+class DiskStalled:
+    """A leader has proposed nothing for syncLimit, because its own disk is far behind."""
+
+
+# -- errors ------------------------------------------------------------------------------------------------------------
+# The error for invalid data from another server.
+
+
+class PeerError(Exception):
+    """Another server broke the protocol. The connection is closed, and this message is logged."""

@@ -11,7 +11,7 @@ import struct
 from typing import NamedTuple
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State, Vote, Zxid
-from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.messages import PeerError
 
 ONE_ADDRESS, SEVERAL_ADDRESSES = -65536, -65535
 """The two versions of a greeting."""

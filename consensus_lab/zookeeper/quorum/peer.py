@@ -27,12 +27,11 @@ from consensus_lab.protocols.zab.messages import (
     Zxid,
 )
 from consensus_lab.zookeeper.quorum.lost_data import LostDataPeer
-from consensus_lab.zookeeper.quorum.messages import NoQuorum, Refused, Requests, StillComing
+from consensus_lab.zookeeper.quorum.messages import DiskStalled, NoQuorum, Refused, Requests, StillComing, WriteSoFar
 from consensus_lab.zookeeper.quorum.notifications import LAST_ROUND, zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
-from consensus_lab.zookeeper.quorum.pacing import DiskStalled, WriteSoFar
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
-from consensus_lab.zookeeper.quorum.snapshot_limit import SnapshotLimit
+from consensus_lab.zookeeper.quorum.snapshots import SnapshotLimit
 
 
 class GivenUp(NamedTuple):

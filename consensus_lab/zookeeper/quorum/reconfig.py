@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 
 from consensus_lab.kernel import Address, Context
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ZERO, Notification, State, Txn, Zxid
 from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
 from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer

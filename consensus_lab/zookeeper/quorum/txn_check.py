@@ -9,7 +9,7 @@ from __future__ import annotations
 import struct
 from typing import Any
 
-from consensus_lab.zookeeper.core.ephemeral_type import MAX_TTL
+from consensus_lab.zookeeper.core.data_node import MAX_TTL
 from consensus_lab.zookeeper.core.replay import BEHIND_DATA
 from consensus_lab.zookeeper.core.txns import HEADER, OPEN_LIST, TXN_RECORDS, decode_txn
 from consensus_lab.zookeeper.wire.jute import JuteError

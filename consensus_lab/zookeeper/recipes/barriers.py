@@ -19,10 +19,9 @@ from consensus_lab.zookeeper.client import (
     leave,
 )
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, within
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, outlasts, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_once, delete_once
 from consensus_lab.zookeeper.recipes.locks import PlaceDeleted
-from consensus_lab.zookeeper.recipes.long_use import outlasts
 
 NODES = ("/barrier",)
 """The nodes that the recipes of this file need."""

@@ -11,9 +11,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError, Watcher, ZooKeeper, again
-from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
+from consensus_lab.zookeeper.recipes.basics import Recipe, data_of, refuse_if_used_up
 from consensus_lab.zookeeper.recipes.exactly_once import check_numbers, commit_once
-from consensus_lab.zookeeper.recipes.long_use import refuse_if_used_up
 
 NODES = ("/config",)
 """The nodes that the recipes of this file need."""

@@ -18,9 +18,8 @@ from consensus_lab.zookeeper.client import (
     enter,
     leave,
 )
-from consensus_lab.zookeeper.recipes.basics import children_of, is_real, tidy
+from consensus_lab.zookeeper.recipes.basics import children_of, is_real, next_number, tidy
 from consensus_lab.zookeeper.recipes.exactly_once import append_once, number
-from consensus_lab.zookeeper.recipes.long_use import next_number
 
 NODES = ("/commands", "/progress")
 """The nodes that the recipes of this file need."""

@@ -22,8 +22,7 @@ from consensus_lab.zookeeper.client import (
     ZookeeperError,
     again,
 )
-from consensus_lab.zookeeper.recipes.basics import children_of, tidy
-from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, is_past_the_end, refuse_if_used_up
+from consensus_lab.zookeeper.recipes.basics import NumbersUsedUp, children_of, is_past_the_end, refuse_if_used_up, tidy
 
 DIGITS = 10
 """The number of digits that a sequential node gets."""

@@ -19,9 +19,15 @@ from consensus_lab.zookeeper.client import (
     leave,
 )
 from consensus_lab.zookeeper.client.arguments import whole
-from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
+from consensus_lab.zookeeper.recipes.basics import (
+    NumbersUsedUp,
+    Recipe,
+    data_of,
+    is_past_the_end,
+    refuse_if_used_up,
+    set_if_unchanged,
+)
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, commit_once, delete_once, number
-from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, is_past_the_end, refuse_if_used_up, set_if_unchanged
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 
 NODES = ("/ids", "/counter")

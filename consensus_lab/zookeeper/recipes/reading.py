@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.client import ZnodeStat, again
-from consensus_lab.zookeeper.recipes.basics import Recipe, data_of
-from consensus_lab.zookeeper.recipes.long_use import NumbersUsedUp, next_number
+from consensus_lab.zookeeper.recipes.basics import NumbersUsedUp, Recipe, data_of, next_number
 from consensus_lab.zookeeper.wire.numbers import MAX_INT, int32
 
 

@@ -10,10 +10,9 @@ from __future__ import annotations
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly, shown
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, let_go, texts_of
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, data_of, let_go, texts_of, warn
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once
 from consensus_lab.zookeeper.recipes.locks import DELETED, IN_USE, Lock, PlaceDeleted, in_time
-from consensus_lab.zookeeper.recipes.long_use import warn
 
 
 class Semaphore(Recipe, AsyncOnly):

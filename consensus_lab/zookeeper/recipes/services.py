@@ -17,9 +17,8 @@ from consensus_lab.zookeeper.client import (
     again,
     enter,
 )
-from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, tidy
+from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, outlasts, set_if_unchanged, tidy
 from consensus_lab.zookeeper.recipes.exactly_once import commit_once, create_once, delete_once, own_name
-from consensus_lab.zookeeper.recipes.long_use import outlasts, set_if_unchanged
 
 NODES = ("/services", "/services/web", "/loads")
 """The nodes that the recipes of this file need."""

@@ -18,7 +18,7 @@ from functools import partial
 from typing import ClassVar, cast
 
 from consensus_lab.zookeeper.core.connection import Connection
-from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
+from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError
 from consensus_lab.zookeeper.serve.monitoring.java_text import socket_address
 from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets

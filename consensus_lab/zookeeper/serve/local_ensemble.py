@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar, Protocol
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms import WINDOWS
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
 from consensus_lab.net.platforms.processes import follow_input, has_live_input

@@ -15,31 +15,27 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
-from consensus_lab.kernel.harmless import shortened
+from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.serve.client_port import ClientPort
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
-from consensus_lab.zookeeper.serve.configuration.settings import Settings
-from consensus_lab.zookeeper.serve.configuration.value_kinds import NO_METRICS, PROMETHEUS
+from consensus_lab.zookeeper.serve.configuration.settings import NO_METRICS, PROMETHEUS, Settings
 from consensus_lab.zookeeper.serve.errors import BrokenError, DataDirError, KerberosError, MissingError, ServeError
 from consensus_lab.zookeeper.serve.monitoring import four_letter
-from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.monitoring.observation import Observation
-from consensus_lab.zookeeper.serve.monitoring.pauses import PauseMonitor
-from consensus_lab.zookeeper.serve.monitoring.statistics import Statistics
+from consensus_lab.zookeeper.serve.monitoring.statistics import EnsembleFacts, PauseMonitor, Statistics
 from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_did
-from consensus_lab.zookeeper.serve.security.jaas import read_users
+from consensus_lab.zookeeper.serve.security.sasl import read_users
 from consensus_lab.zookeeper.serve.security.tls import new_context, server_context, with_operators
 from consensus_lab.zookeeper.serve.service import Service, now
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
-from consensus_lab.zookeeper.serve.storage.group_commit import GroupCommit
 from consensus_lab.zookeeper.serve.storage.housekeeping import PurgeTask, SnapshotRule, Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, recover
 from consensus_lab.zookeeper.serve.storage.snapshot_file import restore
-from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.serve.storage.txn_log_file import GroupCommit, LogFile
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 LOG = logging.getLogger("consensus_lab.serve")

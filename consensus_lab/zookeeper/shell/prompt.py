@@ -3,22 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
+import shutil
+import sys
+import textwrap
 import threading
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 from prompt_toolkit import PromptSession
 from prompt_toolkit.application import run_in_terminal
-from prompt_toolkit.completion import CompleteEvent, Completer, Completion
+from prompt_toolkit.completion import CompleteEvent, Completer, Completion, WordCompleter
 from prompt_toolkit.document import Document
+from prompt_toolkit.history import History
 from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.shortcuts import CompleteStyle
 
-from consensus_lab.kernel.harmless import one_line
+from consensus_lab.language.escaping import one_line
+from consensus_lab.net.platforms.processes import is_in_foreground
+from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.commands import COMMANDS
-from consensus_lab.zookeeper.shell.history import LineHistory
 
 PAUSE = 0.1
 """Seconds for which further events are collected, so that a flood of them does not get in the way of typing."""
@@ -128,3 +136,91 @@ def _discard_or_leave(event: KeyPressEvent) -> None:
         event.app.exit(result="", style="class:aborting")
     else:
         event.app.exit(exception=KeyboardInterrupt)
+
+
+# -- history -----------------------------------------------------------------------------------------------------------
+# The file with the commands of earlier shells.
+
+MOST_LINES = 1000
+"""A shell that starts cuts the file to this length."""
+EDITLINE = b"_HiStOrY_V2_\n"
+"""The first line of a file that editline wrote, which takes the place of readline on macOS."""
+
+
+class LineHistory(History):
+    """One command a line, as readline writes it. If the file cannot be used, the history lasts as long as the shell.
+
+    prompt_toolkit's `FileHistory` has another format, grows without limit, and lets everybody read the file, which
+    holds the passwords of `addauth`.
+    """
+
+    def __init__(self, path: Path) -> None:
+        super().__init__()
+        self._path = path
+
+    def load_history_strings(self) -> list[str]:
+        """The newest command first. The file is written anew if it was too long, damaged or in editline's format."""
+        lines: list[str] = []
+        with suppress(OSError):
+            found = self._path.read_bytes() if self._path.is_file() else b""
+            lines = _commands(found)[-MOST_LINES:]
+            if (tidy := _encoded(lines)) != found:
+                self._path.write_bytes(tidy)
+        return lines[::-1]
+
+    def store_string(self, string: str) -> None:
+        """Append at once, so that shells that run side by side keep each other's commands."""
+        with suppress(OSError):
+            if self._path.is_file() or not self._path.exists():
+                self._path.parent.mkdir(parents=True, exist_ok=True)
+                with open(self._path, "ab", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+                    file.write(_encoded([string]))
+
+
+def _commands(content: bytes) -> list[str]:
+    if content.startswith(EDITLINE):  # it writes a space as \040
+        content = re.sub(rb"\\([0-3][0-7][0-7])", lambda octal: bytes([int(octal[1], 8)]), content[len(EDITLINE) :])
+    return [line.decode("utf-8", "replace") for line in content.splitlines() if line.strip() and b"\0" not in line]
+
+
+def _encoded(lines: list[str]) -> bytes:
+    return "".join(f"{line}\n" for line in lines).encode("utf-8", "replace")
+
+
+# -- ensemble prompt ---------------------------------------------------------------------------------------------------
+# `zk ensemble` at a terminal: the shell's prompt, with the ensemble's news printed above what is being typed.
+
+
+class EnsemblePrompt:
+    """The lines that a person types to this ensemble. From now on the ensemble prints through it."""
+
+    def __init__(self, ensemble: LocalEnsemble, history: Path) -> None:
+        write = ensemble.say
+        words = WordCompleter([*WORDS, "leader", "clients"])
+        self._prompt = Prompt("ensemble> ", history, words, lambda text: write(wrapped(str(text))))
+        self._waiting: deque[str] = deque()  # what was pasted may be several lines
+        ensemble.say, ensemble.at_terminal = self._prompt.print_above, True
+
+    async def readline(self) -> bytes:
+        """The next line. Ctrl-D, and Ctrl-C on an empty line, stand for quit."""
+        if not self._waiting:
+            typed = None
+            with suppress(KeyboardInterrupt):
+                typed = await self._prompt.typed(handle_sigint=False)
+            self._waiting += ["quit"] if typed is None else typed.split("\n")
+        return f"{self._waiting.popleft()}\n".encode(errors="replace")
+
+
+def can_prompt() -> bool:
+    """Whether a person types and reads here. A job in the background would be stopped if it set up the terminal."""
+    with suppress(OSError, ValueError, AttributeError):
+        is_terminal = sys.stdin.isatty() and sys.stdout.isatty() and os.environ.get("TERM") != "dumb"
+        return is_terminal and is_in_foreground()
+    return False
+
+
+def wrapped(text: str) -> str:
+    """Break the lines that are too long for the terminal between words."""
+    width = shutil.get_terminal_size().columns
+    wrapper = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    return "\n".join(wrapper.fill(line) for line in text.split("\n"))

@@ -13,21 +13,21 @@ from pathlib import Path
 from typing import Any, TextIO, TypeVar
 
 from rich.console import Console
+from rich.text import Text
 from rich.tree import Tree
 
 from consensus_lab import __version__
-from consensus_lab.kernel.bad_input import cited
-from consensus_lab.kernel.harmless import harmless
+from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.escaping import escaped, one_line
 from consensus_lab.zookeeper.client import KeeperState, SessionExpiredError, ZooKeeper, ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.options import parsed
-from consensus_lab.zookeeper.shell import commands, drawing, rights, text
-from consensus_lab.zookeeper.shell.commands import COMMANDS, Context
-from consensus_lab.zookeeper.shell.reading import words_of
+from consensus_lab.zookeeper.shell import text
+from consensus_lab.zookeeper.shell.commands import COMMANDS, Context, command, walk
+from consensus_lab.zookeeper.shell.usage import Given, words_of
+from consensus_lab.zookeeper.wire.paths import ROOT
 
 T = TypeVar("T")
-
-__all__ = ["Shell", "commands", "drawing", "rights"]  # importing those three fills COMMANDS
 
 LATE = 1.0
 """Seconds without a server after which the user is told."""
@@ -137,14 +137,14 @@ class Shell:
         """A pipe gets data as it is, as from zkCli. A terminal would obey control characters: they are spelled out."""
         if isinstance(what, Tree):
             width = self.console.width
-            self.console.width = max(width, drawing.columns_for(what))
+            self.console.width = max(width, columns_for(what))
             try:
                 self.console.print(what)
             finally:
                 self.console.width = width
         else:
             output = self.console.file
-            output.write(harmless(f"{what}\n") if output.isatty() else f"{what}\n")
+            output.write(escaped(f"{what}\n") if output.isatty() else f"{what}\n")
             output.flush()
 
     # -- commands ----------------------------------------------------------------------------------------------------
@@ -246,3 +246,36 @@ def _plain_lines(title: str) -> Iterator[str]:
         while True:
             yield input(title)
     print()
+
+
+# -- drawing -----------------------------------------------------------------------------------------------------------
+# The command `tree`. It alone needs rich, which the shell in a page of the course does not have.
+
+DEEPEST = 100
+"""Levels. Each one is indented by four more columns."""
+
+
+@command("tree [path]")
+async def tree(context: Context, given: Given) -> None:
+    """Draw the tree below a node, with sessions and data."""
+    branches: dict[str, Tree] = {}
+    async for path, data_and_stat in walk(context.zk, given["path"] or ROOT):
+        if path.count("/") - given["path"].rstrip("/").count("/") > DEEPEST:
+            raise BadInput(f"tree draws at most {DEEPEST} levels: begin further down, or list the nodes with ls -R")
+        data, stat = data_and_stat
+        owner = f"  owner {stat.ephemeralOwner:#x}" if stat.ephemeralOwner else ""
+        label = Text(one_line(path.rpartition("/")[2] or path))
+        label.append(f"  v{stat.version}{owner}  {_short(data)}".rstrip(), style="dim")
+        parent = branches.get(path.rpartition("/")[0] or ROOT)
+        branches[path] = parent.add(label) if parent is not None else Tree(label)
+    context.show(next(iter(branches.values())))
+
+
+def columns_for(drawn: Tree) -> int:
+    """A width that leaves room for the deepest name. Without room, rich leaves the node out."""
+    return max((4 + columns_for(child) for child in drawn.children), default=20)
+
+
+def _short(data: bytes) -> str:
+    shown = data[:40].decode("utf-8", "replace")
+    return repr(shown)[1:-1] + ("…" if len(data) > 40 else "")

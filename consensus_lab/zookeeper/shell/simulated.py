@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.core.acl_text import read_acl
-from consensus_lab.zookeeper.shell.reading import words_of
-from consensus_lab.zookeeper.shell.usage import Given, Usage
+from consensus_lab.zookeeper.core.acl import read_acl
+from consensus_lab.zookeeper.shell.usage import Given, Usage, words_of
 from consensus_lab.zookeeper.simulation import requests as r
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode
 from consensus_lab.zookeeper.wire.paths import is_valid

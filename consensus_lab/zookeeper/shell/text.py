@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.client import (
     ZookeeperError,
 )
 from consensus_lab.zookeeper.client.errors import NewConfigNoQuorumError
-from consensus_lab.zookeeper.core.acl_text import rights_text
+from consensus_lab.zookeeper.core.acl import rights_text
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 
 REFUSALS: dict[type[ZookeeperError], str] = {

@@ -2,6 +2,6 @@
 
 from consensus_lab.zookeeper.simulation import messages
 from consensus_lab.zookeeper.simulation.cast import LOAD, SEARCH, cast
-from consensus_lab.zookeeper.simulation.claims import INVARIANTS
+from consensus_lab.zookeeper.simulation.invariants import INVARIANTS
 
 __all__ = ["INVARIANTS", "LOAD", "SEARCH", "cast", "messages"]

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from consensus_lab.kernel import Address, Cast, Context, Links, Process
+from consensus_lab.kernel import Address, Cast, Context, Links, Process, Start, upon
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
-from consensus_lab.zookeeper.simulation.claims import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient, stay_connected
-from consensus_lab.zookeeper.simulation.late_client import LateClient
+from consensus_lab.zookeeper.simulation.invariants import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
 from consensus_lab.zookeeper.simulation.live_server import Detail
+from consensus_lab.zookeeper.simulation.messages import Connect
 from consensus_lab.zookeeper.simulation.replaced_parts import refuse_unless_part
 from consensus_lab.zookeeper.simulation.server_process import ZooKeeperServer
 from consensus_lab.zookeeper.simulation.store_process import Store
@@ -124,3 +125,24 @@ def _refuse_misfits(store: str, part: type | None, nodes: Iterable[str], played:
         refuse_unless_part(part)
     for path in nodes:
         refuse_unless(is_valid(path), f"nodes are paths such as /lock, not {path!r}")
+
+
+# -- late client -------------------------------------------------------------------------------------------------------
+# A client that is added to a run later.
+
+
+@dataclass(kw_only=True)
+class LateClient(ZooKeeperClient):
+    """It does nothing before ``submit c4 Connect()``, so the run until then is the same as without it."""
+
+    def start(self, start: Start, ctx: Context) -> None:
+        pass
+
+    @upon(Connect)
+    def join(self, connect: Connect, ctx: Context) -> None:
+        if self.life is None:
+            self._begin(ctx, 0)
+
+    def _tell(self, word: Any, ctx: Context) -> None:
+        if self.life is not None:
+            super()._tell(word, ctx)

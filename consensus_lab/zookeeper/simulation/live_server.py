@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import password
 from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.core.snapshot import chunks, load
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
 from consensus_lab.zookeeper.simulation.messages import (
@@ -31,7 +32,6 @@ from consensus_lab.zookeeper.simulation.messages import (
     ServerTick,
 )
 from consensus_lab.zookeeper.simulation.replaced_parts import replace_parts, server_parts
-from consensus_lab.zookeeper.simulation.snapshots import restored, saved
 from consensus_lab.zookeeper.simulation.wire import answer_word, event_word, frame_of_request, frames_in
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
@@ -321,3 +321,19 @@ class LiveServer:
             return ()
         known = (session for session in self.server.sessions.sessions.values() if session.id in self.sessions)
         return tuple((self._owner(session.id), session.expiry - self.now.elapsed) for session in known)
+
+
+# -- snapshots ---------------------------------------------------------------------------------------------------------
+# The snapshots of the simulated server. They have the bytes of a real snapshot file, and are kept in its journal.
+
+
+def saved(database: Database) -> Saved:
+    """A snapshot of the tree and the sessions as they are now."""
+    tree = database.tree
+    nodes = ((path, node.data, node.acl, node) for path, node in tree.walk())
+    return Saved(tree.last_processed_zxid, b"".join(chunks(database.sessions, tree.acls.lists, nodes)))
+
+
+def restored(record: Saved) -> Database:
+    """The tree and the sessions of a snapshot."""
+    return load([record.data], record.zxid, DataTree(digests=False))

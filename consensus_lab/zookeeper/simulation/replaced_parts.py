@@ -10,8 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from consensus_lab.kernel.cast import refuse_unless
-from consensus_lab.zookeeper.client.cnxn import ClientCnxn
-from consensus_lab.zookeeper.client.event_thread import EventThread
+from consensus_lab.zookeeper.client.cnxn import ClientCnxn, EventThread
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.watch_manager import ClientWatchManager

@@ -9,10 +9,10 @@ from typing import Any, ClassVar
 from consensus_lab.kernel import Address, Context, Disconnected, Process, Recovered, Start, upon
 from consensus_lab.kernel.display import Listing, Outline
 from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.live_server import TICK, Detail, LiveServer, Received, ServerView
+from consensus_lab.zookeeper.simulation.live_server import TICK, Detail, LiveServer, Received, ServerView, Znode
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
-from consensus_lab.zookeeper.simulation.outline import outline
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
+from consensus_lab.zookeeper.wire.paths import parent_of
 
 TIMEOUT = 10.0
 """The session timeout in seconds, in casts with clocks."""
@@ -183,3 +183,41 @@ class ZooKeeperServer(Process):
             ctx.send(ctx.me, m.OnDisk(writes))
         for to, reply in outcome.sent:
             ctx.send(to, reply, eager=self.detail.slow_sync)  # then the server itself holds back what needs the disk
+
+
+# -- outline -----------------------------------------------------------------------------------------------------------
+# The tree of nodes as a screen shows it: ``c1__lock__0000000000  v0  of c1  watched by c2``.
+
+MOST_SHOWN = 20
+"""The number of characters that are shown of a node's data."""
+
+
+def outline(view: ServerView) -> Outline:
+    """The tree of nodes, the watches on paths that do not exist, and the sessions."""
+    tree: dict[str, Outline] = {}
+    below: dict[str, dict[str, Outline]] = {"": tree}
+    for node in sorted(view.nodes):
+        below[node.path] = {}
+        below[parent_of(node.path)][_node(node, view)] = below[node.path]
+    missing = sorted({path for path, _ in view.data_watches} - {node.path for node in view.nodes} - {"/"})
+    tree |= {f"{path}  not there{_watchers(path, view)}": {} for path in missing}
+    tree["sessions"] = {
+        f"{number}  {client}{'' if lives else '  over'}": {}
+        for number, (client, lives) in enumerate(view.sessions, 1)
+        if client
+    }
+    return tree
+
+
+def _node(node: Znode, view: ServerView) -> str:
+    name = node.path.rpartition("/")[2]
+    data = node.data[:MOST_SHOWN].decode("utf-8", "replace")
+    owner = f"  of {view.sessions[node.owner - 1][0]}" if node.owner else ""
+    return f"{name}  v{node.version}{f'  {data!r}' if data else ''}{owner}{_watchers(node.path, view)}"
+
+
+def _watchers(path: str, view: ServerView) -> str:
+    data = [client for watched, client in view.data_watches if watched == path]
+    child = [client for watched, client in view.child_watches if watched == path]
+    text = f"  watched by {', '.join(data)}" if data else ""
+    return text + (f"  children watched by {', '.join(child)}" if child else "")

@@ -32,7 +32,7 @@ from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
 from consensus_lab.zookeeper.quorum.replica import Replica, ServerHistory
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE, SnapshotStream
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE, SnapshotStream
 
 START = 1_700_000_000_000
 

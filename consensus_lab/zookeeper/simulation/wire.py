@@ -11,8 +11,8 @@ from typing import Any
 
 from consensus_lab.zookeeper.client.send_thread import REPLY
 from consensus_lab.zookeeper.client.states import EVENT_TYPES
+from consensus_lab.zookeeper.core.acl import acl_text, read_acl
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
-from consensus_lab.zookeeper.core.acl_text import acl_text, read_acl
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, Op, decode_request
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat

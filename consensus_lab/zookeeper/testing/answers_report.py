@@ -10,12 +10,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from traceback import FrameSummary
 
-from consensus_lab.kernel.harmless import harmless
+from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.zookeeper.testing.causes import innermost, is_named, is_wrong_result, loss_behind
-from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
-from consensus_lab.zookeeper.testing.other_threads import of_user
-from consensus_lab.zookeeper.testing.user_run import UserRun
+from consensus_lab.zookeeper.testing.relay import Exchange, Return
+from consensus_lab.zookeeper.testing.user_run import UserRun, of_user
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 BEFORE, AFTER = 3, 8
@@ -97,7 +96,7 @@ class Tried:
         if self.missed:
             lines.append(tr("Not tried, because later runs did not make these requests:"))
             lines += _listed([f"{number:>4}  {self.requests[number - 1]}" for number in self.missed])
-        return harmless("\n".join(lines + self.hidden_lines()))
+        return escaped("\n".join(lines + self.hidden_lines()))
 
 
 class LostAnswerError(AssertionError):
@@ -106,7 +105,7 @@ class LostAnswerError(AssertionError):
     __module__ = "consensus_lab.zookeeper.testing"  # where users import it from; pytest prints it before the message
 
     def __init__(self, message: str, tried: Tried | None = None) -> None:
-        super().__init__(harmless(message))
+        super().__init__(escaped(message))
         self.tried = tried or Tried([])
 
 

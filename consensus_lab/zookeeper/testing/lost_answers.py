@@ -28,8 +28,7 @@ from consensus_lab.zookeeper.testing.answers_report import (
     worst,
 )
 from consensus_lab.zookeeper.testing.causes import causes, innermost, is_skip, timeouts_in
-from consensus_lab.zookeeper.testing.exchanges import Exchange, Return
-from consensus_lab.zookeeper.testing.relay import Relay
+from consensus_lab.zookeeper.testing.relay import Exchange, Relay, Return
 from consensus_lab.zookeeper.testing.user_run import Test, UserRun, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 

@@ -102,7 +102,7 @@
     }
   }
 
-  // Asks until the grader has the record of each process that it wants: see grading/processes.py.
+  // Asks until the grader has the record of each process that it wants: see grading/verdicts.py.
   async function graded(ask, question, count) {
     const records = [], depths = [...DEPTHS];
     for (;;) {

@@ -1,6 +1,6 @@
 // A link holds a run: the story, its cast, its choices and the edited rules, compressed, behind the # that no server is sent.
 // Rules are somebody else's code, so none runs until the reader has seen it and agreed.
-// Version 1 has only the texts of the choices. Version 2 has what `Run.saved` in consensus_lab/site/browser/runs.py gives.
+// Version 1 has only the texts of the choices. Version 2 has what `Run.saved` in consensus_lab/site/browser/live_story.py gives.
 (function (lab) {
   "use strict";
 

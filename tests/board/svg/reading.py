@@ -10,7 +10,7 @@ from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Scene, Slide
 from consensus_lab.board.svg import Size, svg
 from consensus_lab.board.svg.seats import guest_name
-from consensus_lab.kernel.picture import Bytes, Grid, Tree
+from consensus_lab.presentation.picture import Bytes, Grid, Tree
 
 SVG = "{http://www.w3.org/2000/svg}"
 WORD = re.compile(r"[A-Za-z0-9_]+")

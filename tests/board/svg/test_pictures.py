@@ -7,8 +7,8 @@ import pytest
 
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.svg import NARROW, WIDE, svg
-from consensus_lab.board.svg.text import block
-from consensus_lab.kernel.picture import Board, Brace, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
+from consensus_lab.board.svg.shapes import block
+from consensus_lab.presentation.picture import Board, Brace, Bytes, Chip, Column, Field, Grid, Item, Tree, Watch
 from tests.board.svg.reading import SVG, cut_words, faults_of, texts_of
 
 each_size = pytest.mark.parametrize("size", [WIDE, NARROW], ids=["wide", "narrow"])

@@ -16,10 +16,10 @@ import time
 from collections import Counter
 from dataclasses import replace
 
+from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
-from consensus_lab.board.waves import CALM
 from consensus_lab.kernel import Links
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.scenarios.catalogue import scenario_files

@@ -10,7 +10,7 @@ from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.sim import Fire
 from consensus_lab.sim.faults import HealAll, Recover, Resume
-from consensus_lab.zookeeper.simulation.claims import clients_of, sessions_that_live
+from consensus_lab.zookeeper.simulation.invariants import clients_of, sessions_that_live
 
 PATIENCE = 200 * MICROSECOND
 """An election's longest timeout is a minute."""

@@ -12,7 +12,7 @@ from consensus_lab.zookeeper.shell.simulated import request_for
 from consensus_lab.zookeeper.simulation.board.tree import tree_board
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.cast import cast
-from consensus_lab.zookeeper.simulation.claims import sessions_that_live
+from consensus_lab.zookeeper.simulation.invariants import sessions_that_live
 from consensus_lab.zookeeper.simulation.messages import Create, CreateMode
 from tests.board.test_after_faults import all_said, badges, free, labels, scenes
 from tests.board.what_if.every_fault import Proof, branch_at, inject

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.check.fuzz.storms import CrashPoint, FailedRun, Storms
 from consensus_lab.check.incremental.monitor import ClaimFailed
-from consensus_lab.grading.fast_runs import shortened
+from consensus_lab.grading.exercise_checks import shortened
 from consensus_lab.kernel import Cast, Context, Process, Start, View, invariant, message, upon
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit, zab

@@ -18,16 +18,16 @@ from consensus_lab.check.fuzz import Campaign, Failure, menu_of
 from consensus_lab.check.incremental.monitor import ClaimFailed
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.trace import header_for, read
+from consensus_lab.on_tcp.cluster import Aftermath
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
 from consensus_lab.protocols.transactions.invariants import released
 from consensus_lab.scenarios.catalogue import LADDER, protocol
-from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
 from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import replay
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Crash, Drop, Duplicate, Recover, Reset, World, WorldTrace
 from consensus_lab.sim.pickers import Seeded
-from consensus_lab.zookeeper.simulation import claims as claims_of_recipes
+from consensus_lab.zookeeper.simulation import invariants as claims_of_recipes
 from tests.check.verdicts.refuters import REFUTERS, Refuter
 
 BY_NAME = {str(refuter): refuter for refuter in REFUTERS}

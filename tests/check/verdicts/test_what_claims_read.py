@@ -13,9 +13,9 @@ from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Context, Invariant, Process, View, message, summary, upon
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.on_tcp.cluster import Aftermath
 from consensus_lab.protocols import paxos, two_phase_commit
-from consensus_lab.scenarios.on_tcp.stopped_cluster_view import Aftermath
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.pickers import Seeded
 from tests.check.verdicts.broken import ReversesItsCommit

@@ -14,16 +14,15 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.grading.child_process import STOPPED, TIME_IS_UP, Start
 from consensus_lab.grading.credit.insides import reaches_in
-from consensus_lab.grading.credit.orders import orders_for
-from consensus_lab.grading.credit.signed_log import FORGED, SignedLog, signed_events
+from consensus_lab.grading.credit.signed_log import FORGED, SignedLog, orders_for, signed_events
 from consensus_lab.grading.credit.tripwires import add_tripwire, methods_named
-from consensus_lab.grading.events import Events, results_of
 from consensus_lab.grading.grade import Credit, grade
 from consensus_lab.grading.lessons import PACKAGE, SOLUTIONS, Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import Report, gradescope
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.child_process import STOPPED, TIME_IS_UP, Start
+from consensus_lab.grading.runner.events import Events, results_of
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 
 long = pytest.mark.long

@@ -16,7 +16,7 @@ from consensus_lab.grading.autograder import results
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import gradescope, junit
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.sweep.kinds import grade_submission
 from consensus_lab.sweep.submissions import submissions

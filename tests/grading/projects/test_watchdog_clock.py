@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from consensus_lab.grading import process_limits
+from consensus_lab.grading.runner import process_limits
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the second clock is Linux's")

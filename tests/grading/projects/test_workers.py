@@ -11,9 +11,9 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import graded, hand_in, known_bugs, solutions
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.servers.workers.process import main
 from consensus_lab.grading.servers.workers.trial import works_for_real
-from consensus_lab.grading.warm_process import warm_start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.sim import World

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.kernel import Cast, Decision, Process
-from consensus_lab.kernel.picture import Grid
+from consensus_lab.presentation.picture import Grid
 from consensus_lab.protocols.replicated_log import Compact, Deliver, Install, cast
 from consensus_lab.protocols.replicated_log.application import Restarted
 from consensus_lab.protocols.replicated_log.board import board

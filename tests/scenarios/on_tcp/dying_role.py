@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from consensus_lab.net.journal import Journal
+from consensus_lab.on_tcp.role_main import main
 from consensus_lab.protocols.two_phase_commit.messages import Commit
-from consensus_lab.scenarios.on_tcp.role_main import main
 
 
 class DyingJournal(Journal):

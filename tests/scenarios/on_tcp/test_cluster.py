@@ -13,14 +13,14 @@ import pytest
 from consensus_lab.kernel import Cast
 from consensus_lab.net.errors import NetError
 from consensus_lab.net.events import Ran, Stopped, Up
-from consensus_lab.net.journal_format import MAGIC
+from consensus_lab.net.journal import MAGIC
+from consensus_lab.on_tcp import cluster
+from consensus_lab.on_tcp import cluster as asking
+from consensus_lab.on_tcp.cluster import Cluster, ClusterError, default_program, run_on_tcp
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.two_phase_commit import VARIANTS, cast
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Begin, Commit
 from consensus_lab.protocols.zab.messages import Total, Txn
-from consensus_lab.scenarios.on_tcp import cluster
-from consensus_lab.scenarios.on_tcp import retrying_client as asking
-from consensus_lab.scenarios.on_tcp.cluster import Cluster, ClusterError, default_program, run_on_tcp
 from tests.net.misbehaving import (
     ChattyCoordinator,
     FickleServer,
@@ -135,7 +135,7 @@ def test_a_client_repeats_only_requests_that_were_not_done(monkeypatch: pytest.M
     """Whether its write was done no server can say. Here it was not, for the server left its leader with it."""
     in_calm = cluster.calm_decisions(zab.cast(writes=1))
     monkeypatch.setattr(cluster, "calm_decisions", lambda cast, seed=0: in_calm)
-    monkeypatch.setattr(asking, "PATIENCE", 0.5)
+    monkeypatch.setattr(asking, "CLIENT_PATIENCE", 0.5)
     lines: list[str] = []
     left = run_on_tcp(zab.cast(writes=1, peer=FickleServer, ticking=False), report=lines.append)
     assert [line.split()[:3] for line in lines if line.startswith("client")] == [

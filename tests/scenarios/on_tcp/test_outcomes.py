@@ -6,11 +6,11 @@ from itertools import permutations
 import pytest
 
 from consensus_lab.net.events import Decided, Event, Ran
+from consensus_lab.on_tcp.cluster import Outcomes
 from consensus_lab.protocols import multi_paxos, two_phase_commit, zab
 from consensus_lab.protocols.multi_paxos.messages import NOOP, Chosen, Installed
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.protocols.zab.messages import SNAP, Elected, Total, Txn, Zxid
-from consensus_lab.scenarios.on_tcp.outcomes import Outcomes
 
 FIRST, SECOND = (Txn(Zxid(1, counter), 1, counter, Total(counter)) for counter in (1, 2))
 

@@ -4,9 +4,9 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.net.events import Answered
+from consensus_lab.on_tcp.cluster import CLIENT_PATIENCE, RetryingClient
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.messages import ConnectionLoss, Increment, Response, Total, Txn, WriteRequest, Zxid
-from consensus_lab.scenarios.on_tcp.retrying_client import PATIENCE, RetryingClient
 
 FIRST, SECOND = (WriteRequest(session, 1, Increment()) for session in (1, 2))
 LOST = Answered("n1", "client", ConnectionLoss(1, 1))
@@ -31,7 +31,7 @@ def asked_of_two() -> tuple[RetryingClient, Clock, list[tuple[Address, Any]], li
 def test_an_answered_request_is_sent_once():
     client, clock, submitted, _ = asked_of_two()
     client.hear(Answered("n1", "client", Response(1, 1, Zxid(1, 1), 1)))
-    clock.seconds = 2 * PATIENCE
+    clock.seconds = 2 * CLIENT_PATIENCE
     client.ask_again(())
     assert not client.is_in_doubt()
     assert submitted == [("n1", FIRST), ("n2", SECOND)]
@@ -42,7 +42,7 @@ def test_a_lost_request_is_repeated_after_a_while_and_reported():
     client.hear(LOST)
     client.ask_again(())
     assert (client.is_in_doubt(), len(submitted)) == (False, 2)
-    clock.seconds = PATIENCE
+    clock.seconds = CLIENT_PATIENCE
     assert client.is_in_doubt()
     client.ask_again(())
     assert (client.is_in_doubt(), submitted[2:]) == (False, [("n1", FIRST)])
@@ -55,7 +55,7 @@ def test_a_lost_request_is_repeated_after_a_while_and_reported():
 def test_a_request_that_was_done_is_not_repeated():
     client, clock, submitted, _ = asked_of_two()
     client.hear(LOST)
-    clock.seconds = PATIENCE
+    clock.seconds = CLIENT_PATIENCE
     client.ask_again([Decision("n3", Txn(Zxid(1, 1), 1, 1, Total(1)))])
     assert (client.is_in_doubt(), len(submitted)) == (False, 2)
 
@@ -63,5 +63,5 @@ def test_a_request_that_was_done_is_not_repeated():
 def test_a_crash_of_another_server_causes_no_uncertainty():
     client, clock, _, _ = asked_of_two()
     client.hear(Answered("n3", "client", ConnectionLoss(1, 1)))
-    clock.seconds = PATIENCE
+    clock.seconds = CLIENT_PATIENCE
     assert not client.is_in_doubt()

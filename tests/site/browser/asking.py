@@ -6,9 +6,8 @@ import json
 from typing import Any
 
 from consensus_lab.site.browser import questions
-from consensus_lab.site.browser.live_story import as_written
+from consensus_lab.site.browser.live_story import Run, as_written
 from consensus_lab.site.browser.questions import answer
-from consensus_lab.site.browser.runs import Run
 
 START, END = {"round": 0}, {"round": 10_000}
 

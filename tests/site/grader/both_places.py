@@ -13,7 +13,7 @@ from consensus_lab.grading.authoring.wrong_answers import wrong_answers
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.projects import bank
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 
 Case = tuple[dict[str, str], dict[str, str]]

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from consensus_lab.grading.lessons import find_lesson, lesson_in, lessons
-from consensus_lab.grading.warm_process import warm_start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.site.laboratory import add_laboratory
 from tests.site.grader.both_places import compare, marks_in, on_command_line, solved
 from tests.site.grader.tab import Refused, tab_on

@@ -12,8 +12,8 @@ from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.lesson_boards import game, play, prediction
-from consensus_lab.site.errors import BuildFailed
 from consensus_lab.site.handouts import NEEDS_SERVERS, handout_pages, own_lessons, page, with_menu
+from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.data import described, write_lessons
 from tests.site.workbench.test_doing_a_lesson import command
 

@@ -11,7 +11,7 @@ import kazoo.exceptions
 import pytest
 
 from consensus_lab.zookeeper.client import NoNodeError
-from consensus_lab.zookeeper.connect.answer import Answer
+from consensus_lab.zookeeper.connect.calls import Answer
 
 
 async def in_a_group(answer: Answer) -> Any:

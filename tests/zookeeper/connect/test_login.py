@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.client import ACL, AuthFailedError, Id, NoAuthError, Perms, again
 from consensus_lab.zookeeper.connect import connect
 from tests.patience import PATIENCE

@@ -59,7 +59,7 @@ def test_a_request_of_a_size_that_has_worked_is_repeated_for_longer(stage: Stage
             await zk.exists("/")
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("consensus_lab.zookeeper.connect.obstacles.TRIES_BELOW_DEFAULT", 2)
+        patch.setattr("consensus_lab.zookeeper.connect.connection.TRIES_BELOW_DEFAULT", 2)
         stage.play(story)
 
 
@@ -72,7 +72,7 @@ def test_a_request_ends_its_loop_after_the_limit_was_lowered(tmp_path: Path, mon
         with pytest.raises(MarshallingError, match="lost 3 times over it"):
             await again(zk.set, "/big", bytes(5000))
 
-    monkeypatch.setattr("consensus_lab.zookeeper.connect.obstacles.TRIES_IF_IT_HAS_WORKED", 3, raising=False)
+    monkeypatch.setattr("consensus_lab.zookeeper.connect.connection.TRIES_IF_IT_HAS_WORKED", 3, raising=False)
     with serving(tmp_path / "a", "forceSync=no") as server, serving(tmp_path / "b", "jute.maxbuffer=4096") as lower:
         Stage(server).play(story)
 
@@ -130,8 +130,8 @@ def test_servers_that_hang_up_on_tls_are_given_up_unless_they_only_lack_a_quorum
                     await again(zk.exists, "/")
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("consensus_lab.zookeeper.connect.obstacles.MUTE_TIMEOUTS", 0, raising=False)
-        patch.setattr("consensus_lab.zookeeper.connect.obstacles.PATIENCE", PATIENCE)
+        patch.setattr("consensus_lab.zookeeper.connect.connection.MUTE_TIMEOUTS", 0, raising=False)
+        patch.setattr("consensus_lab.zookeeper.connect.connection.PATIENCE", PATIENCE)
         stage.play(story)
 
 

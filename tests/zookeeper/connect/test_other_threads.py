@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.site.client_api import GROUPS, entries
+from consensus_lab.site.reference import GROUPS, entries
 from consensus_lab.zookeeper.client import OPEN_ACL_UNSAFE, AddWatchMode, CreateMode, Watcher, ZookeeperError
 from consensus_lab.zookeeper.connect import CancelledError, Client, KazooException, PatientChildrenWatch, connect
 from tests.patience import PATIENCE

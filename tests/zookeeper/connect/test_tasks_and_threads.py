@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.zookeeper.client import KeeperState, NoNodeError, SessionExpiredError
-from consensus_lab.zookeeper.connect import Client, kazoo_locks
+from consensus_lab.zookeeper.connect import Client, kazoo_recipes
 from consensus_lab.zookeeper.recipes import locks, queues
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.zookeeper.connect.stories import Stage, without_server
@@ -143,5 +143,5 @@ def test_a_lock_that_times_out_without_a_server_says_so(stage: Stage, monkeypatc
                 with pytest.raises(locks.LockTimeout, match="no server is connected"):
                     await lock.acquire(timeout=0.01)
 
-    monkeypatch.setattr(kazoo_locks, "FIRST_LOOK", 0.01)
+    monkeypatch.setattr(kazoo_recipes, "FIRST_LOOK", 0.01)
     stage.play(story)

@@ -3,9 +3,16 @@
 import pytest
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
-from consensus_lab.zookeeper.core.data_node import STAT, DataNode
+from consensus_lab.zookeeper.core.data_node import (
+    CONTAINER_OWNER,
+    STAT,
+    DataNode,
+    EphemeralType,
+    ttl_of,
+    ttl_owner,
+    type_of,
+)
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, EphemeralType, ttl_of, ttl_owner, type_of
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 from consensus_lab.zookeeper.wire.jute import decode, encode
 from consensus_lab.zookeeper.wire.records import Stat, StatPersisted

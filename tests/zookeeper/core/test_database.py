@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER, ttl_owner
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, ttl_owner
 from consensus_lab.zookeeper.core.txns import Part, decode_txn, encode_txn
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode

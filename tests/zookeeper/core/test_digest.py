@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consensus_lab.zookeeper.core.data_node import node_digest, replaced
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.digest import node_digest, replaced
 from consensus_lab.zookeeper.core.txns import LoggedTxn, decode_txn, encode_txn
 from consensus_lab.zookeeper.wire.errors import Code
 from tests.zookeeper.real_servers import LOG, TXNS

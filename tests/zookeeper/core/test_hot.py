@@ -13,8 +13,7 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNS
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.processors.hot import CreateDecoder, HotReads, decode_set_data
-from consensus_lab.zookeeper.core.processors.reads import Reads
+from consensus_lab.zookeeper.core.processors.reads import CreateDecoder, HotReads, Reads, decode_set_data
 from consensus_lab.zookeeper.core.requests import decode_request
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.txns import encode_create, encode_set_data

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from consensus_lab.zookeeper.core import changes
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
+from consensus_lab.zookeeper.core.data_node import node_digest
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.digest import node_digest
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.numbers import MAX_INT

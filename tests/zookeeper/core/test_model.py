@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.core.data_node import node_digest, replaced
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.digest import node_digest, replaced
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CheckVersionRequest, CreateRequest, DeleteRequest, SetDataRequest
 from tests.zookeeper.service import Client, Reply, Service, multi, results

@@ -21,11 +21,10 @@ from consensus_lab.zookeeper.core import settings, txn_log_format
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.core.identification import MOST_IDS
 from consensus_lab.zookeeper.core.replay import replay_all
+from consensus_lab.zookeeper.core.session_opening import MOST_IDS
 from consensus_lab.zookeeper.core.settings import Settings
-from consensus_lab.zookeeper.core.snapshot import HEADER, SnapshotError, opening
-from consensus_lab.zookeeper.core.snapshot_loading import Loader, load
+from consensus_lab.zookeeper.core.snapshot import HEADER, Loader, SnapshotError, load, opening
 from consensus_lab.zookeeper.core.txn_log_format import LogError, entries, entry
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces

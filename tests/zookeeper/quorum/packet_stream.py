@@ -7,7 +7,7 @@ from typing import Any
 
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.quorum.packets import PacketReader
-from consensus_lab.zookeeper.quorum.snapshot_stream import SnapshotStream
+from consensus_lab.zookeeper.quorum.snapshots import SnapshotStream
 
 LONGEST = 1 << 20
 

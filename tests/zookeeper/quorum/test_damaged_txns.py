@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.txns import HEADER
-from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.quorum.packets import PROPOSAL, PacketReader, packet
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import CreateRequest, DeleteRequest, SetACLRequest, SetDataRequest

@@ -15,7 +15,7 @@ from consensus_lab.protocols.zab.messages import Notification, State, Vote, ZabS
 from consensus_lab.sim import Crash, Recover, World
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Seeded, steps_of
-from consensus_lab.zookeeper.quorum.pacing import WriteSoFar
+from consensus_lab.zookeeper.quorum.messages import WriteSoFar
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.simulation.whole_servers import whole_ensemble
 from tests.protocols.zab.running import forced, leader_of, sent_in

@@ -15,9 +15,8 @@ from consensus_lab.protocols.zab.messages import Txn
 from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
 from consensus_lab.zookeeper.core.txns import encode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
-from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import read_membership
-from consensus_lab.zookeeper.quorum.messages import Requests
+from consensus_lab.zookeeper.quorum.messages import PeerError, Requests
 from consensus_lab.zookeeper.quorum.notifications import (
     GREETING,
     Greeting,

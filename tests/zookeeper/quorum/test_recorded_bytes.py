@@ -17,8 +17,7 @@ from consensus_lab.protocols.zab.messages import NEWLEADER, PING, REQUEST
 from consensus_lab.protocols.zab.reconfiguration.configuration import Proposed
 from consensus_lab.zookeeper.quorum import packets
 from consensus_lab.zookeeper.quorum.batches import Missed
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.quorum.messages import Requests
+from consensus_lab.zookeeper.quorum.messages import PeerError, Requests
 from consensus_lab.zookeeper.quorum.notifications import (
     GREETING,
     decode_greeting,
@@ -29,7 +28,7 @@ from consensus_lab.zookeeper.quorum.notifications import (
     notification_length,
 )
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from consensus_lab.zookeeper.wire.jute import NULL
 from tests.zookeeper.quorum.packet_stream import PacketStream

@@ -7,8 +7,8 @@ import struct
 import pytest
 
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE, SnapshotStream
+from consensus_lab.zookeeper.quorum.messages import PeerError
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE, SnapshotStream
 
 NOTHING = bytes(8)  # no sessions and no lists of permissions
 END = b"\0\0\0\x01/"

@@ -18,7 +18,7 @@ from consensus_lab.check.verdict import Verdict
 from consensus_lab.kernel import Cast, Context, Start, message, upon
 from consensus_lab.kernel.invariant import View, invariant
 from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZooKeeper
-from consensus_lab.zookeeper.simulation import cast, claims
+from consensus_lab.zookeeper.simulation import cast, invariants
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_client import LiveClient
 
@@ -104,7 +104,7 @@ class Seen:
 
     def __init__(self, view: View) -> None:
         self._view = view
-        self.clients = claims.clients_of(view)
+        self.clients = invariants.clients_of(view)
 
     def notes(self, kind: str, client: str = "") -> list[Any]:
         """The values of one client's notes of this kind, or of all."""
@@ -125,7 +125,7 @@ class Seen:
 
     @property
     def with_a_session(self) -> list[str]:
-        lives = claims.sessions_that_live(self._view)
+        lives = invariants.sessions_that_live(self._view)
         return [name for name, client in self.clients.items() if client.view.session in lives]
 
     @property
@@ -211,7 +211,7 @@ def search(trial: Trial, bound: Bound, **limits: Any) -> Verdict:
 
     @invariant("DONE", "nobody waits for ever")
     def done(view: View) -> str | None:
-        return claims.waiting(view) if view.at_rest and not trial.may_wait(Seen(view)) else None
+        return invariants.waiting(view) if view.at_rest and not trial.may_wait(Seen(view)) else None
 
     @invariant("RESULT", "in the end, the nodes and what the clients know are right")
     def result(view: View) -> str | None:
@@ -219,4 +219,4 @@ def search(trial: Trial, bound: Bound, **limits: Any) -> Verdict:
 
     if bound.resets:
         limits |= {"resets": bound.resets, "timeouts": 0}
-    return explore(cast_of(trial, bound), **limits).always(claims.alone, claims.no_error, promise, done, result)
+    return explore(cast_of(trial, bound), **limits).always(invariants.alone, invariants.no_error, promise, done, result)

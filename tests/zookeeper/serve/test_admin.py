@@ -17,7 +17,7 @@ import pytest
 
 from consensus_lab.zookeeper.core.snapshot import read_snapshot
 from consensus_lab.zookeeper.serve.errors import MissingError
-from consensus_lab.zookeeper.serve.monitoring.admin_commands import COMMANDS, LINKS
+from consensus_lab.zookeeper.serve.monitoring.admin import COMMANDS, LINKS
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateRequest, GetDataRequest
 from tests.patience import PATIENCE

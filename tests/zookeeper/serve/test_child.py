@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.storage.child import in_child
+from consensus_lab.zookeeper.serve.storage.snapshot_file import in_child
 
 
 @pytest.fixture

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration import properties
 from consensus_lab.zookeeper.serve.configuration.config import Config, embedded_config, read_config
 from consensus_lab.zookeeper.serve.configuration.properties import flags, parse_properties
-from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
+from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 
 
 def config_of(folder: Path, *lines: str, jvmflags: str = "") -> Config:

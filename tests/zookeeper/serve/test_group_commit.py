@@ -8,8 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.serve.errors import DiskError
-from consensus_lab.zookeeper.serve.storage.group_commit import GroupCommit
-from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
+from consensus_lab.zookeeper.serve.storage.txn_log_file import GroupCommit, LogFile
 from tests.zookeeper.serve.test_recovery import created, folder_in, nodes_of, told, write
 
 

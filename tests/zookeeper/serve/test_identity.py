@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.security.tls import openssl_name, subject_of

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.configuration.jvm_flags import jvm_flags

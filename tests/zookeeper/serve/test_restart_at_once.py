@@ -14,11 +14,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.storage import child
+from consensus_lab.zookeeper.serve.storage import snapshot_file
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from tests.zookeeper.serve.serving import serving
 
-KILL, WAIT, FORK = os.kill, os.waitpid, child.fork
+KILL, WAIT, FORK = os.kill, os.waitpid, snapshot_file.fork
 
 
 class BusyMachine:
@@ -56,13 +56,13 @@ def test_an_aborted_snapshot_leaves_no_child_with_the_lock_and_the_port(
 ) -> None:
     """The server stops so soon after the fork that its thread has not begun to wait for the child."""
     folder, may_begin = DataDir(tmp_path, tmp_path), threading.Event()
-    monkeypatch.setattr(child, "fork", machine.fork)
+    monkeypatch.setattr(snapshot_file, "fork", machine.fork)
     monkeypatch.setattr(os, "kill", lambda pid, number: may_begin.set())
     monkeypatch.setattr(os, "waitpid", machine.wait)
 
     async def abort(thread: ThreadPoolExecutor) -> None:
         thread.submit(may_begin.wait)
-        snapshot = asyncio.create_task(child.in_child(print, thread))
+        snapshot = asyncio.create_task(snapshot_file.in_child(print, thread))
         await asyncio.sleep(0)
         snapshot.cancel()
         with suppress(asyncio.CancelledError):

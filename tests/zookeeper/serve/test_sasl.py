@@ -7,8 +7,16 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
-from consensus_lab.zookeeper.serve.security.jaas import MODULE, parse_sections, read_users, users_in
-from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, SaslError, directives, response
+from consensus_lab.zookeeper.serve.security.sasl import (
+    MODULE,
+    DigestMd5,
+    SaslError,
+    directives,
+    parse_sections,
+    read_users,
+    response,
+    users_in,
+)
 from consensus_lab.zookeeper.wire.digest_md5 import DIRECTIVE
 
 JAAS = """

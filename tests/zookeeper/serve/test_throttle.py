@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
-from consensus_lab.zookeeper.serve.connection_limits import Admission, BlueThrottle
+from consensus_lab.zookeeper.serve.service import Admission, BlueThrottle
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CreateRequest, GetDataRequest

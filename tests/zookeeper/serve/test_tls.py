@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.zookeeper.serve.errors import StoreError
-from consensus_lab.zookeeper.serve.security.jks import JksError, read_jks
+from consensus_lab.zookeeper.serve.security.key_stores import JksError, read_jks
 from consensus_lab.zookeeper.serve.security.tls import server_context
 from tests.conftest import needs
 from tests.zookeeper.serve.authority import Authority

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.kernel.bad_input import BadInput
-from consensus_lab.zookeeper.shell.reading import script_lines, words_of
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.zookeeper.shell.usage import script_lines, words_of
 
 
 @pytest.mark.parametrize("saved", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])

@@ -15,7 +15,7 @@ import pytest
 from prompt_toolkit.completion import CompleteEvent
 from prompt_toolkit.document import Document
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.shell.commands import COMMANDS
 from consensus_lab.zookeeper.shell.prompt import ShellCompleter

@@ -13,8 +13,7 @@ from prompt_toolkit.application import create_app_session
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
-from consensus_lab.zookeeper.shell.history import MOST_LINES, LineHistory
-from consensus_lab.zookeeper.shell.prompt import Prompt, ShellCompleter
+from consensus_lab.zookeeper.shell.prompt import MOST_LINES, LineHistory, Prompt, ShellCompleter
 from consensus_lab.zookeeper.shell.shell import history_file
 
 CTRL_C, CTRL_D = "\x03", "\x04"

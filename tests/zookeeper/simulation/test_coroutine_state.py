@@ -16,10 +16,10 @@ import pytest
 
 from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.zookeeper.client import again, enter, leave
-from consensus_lab.zookeeper.simulation import cast, claims, coroutine_state
+from consensus_lab.zookeeper.simulation import cast, coroutine_state, invariants
 from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer, Visibility, visibility
+from consensus_lab.zookeeper.simulation.live_client import PendingAnswer
 from consensus_lab.zookeeper.simulation.object_state import Incomparable
-from consensus_lab.zookeeper.simulation.pending_answer import PendingAnswer
 
 Asking = Callable[[], PendingAnswer]
 Recipe = Callable[[Asking], Coroutine[Any, Any, object]]
@@ -227,10 +227,10 @@ async def polls(zk: Any) -> None:
 def test_a_search_stays_right_where_the_collector_shows_less(poor_collector: Visibility) -> None:
     assert visibility() is poor_collector
     with pytest.raises(Falsified):
-        explore(cast(recipe=takes_no_lock, bare=True, expiries=0)).always(claims.alone)
+        explore(cast(recipe=takes_no_lock, bare=True, expiries=0)).always(invariants.alone)
     merges = poor_collector is Visibility.NO_POSITIONS  # each time that the inner loop has ended
     with nullcontext() if merges else pytest.raises(NotProved):
-        explore(cast(1, recipe=polls, bare=True, expiries=0), states=50).always(claims.alone)
+        explore(cast(1, recipe=polls, bare=True, expiries=0), states=50).always(invariants.alone)
 
 
 TRIES = ContextVar("tries")
@@ -265,7 +265,7 @@ async def counts_in_a_class(zk: Any) -> None:
 @pytest.mark.parametrize("recipe", [counts_on_the_client, counts_in_the_context, counts_in_a_class])
 def test_a_search_sees_a_counter_outside_the_frames(recipe: Callable[..., Any]) -> None:
     with pytest.raises(Falsified):
-        explore(cast(recipe=recipe, bare=True, expiries=0)).always(claims.alone)
+        explore(cast(recipe=recipe, bare=True, expiries=0)).always(invariants.alone)
 
 
 def test_the_probes_notice_if_built_in_classes_are_not_recognised(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,11 +18,11 @@ from consensus_lab.net.ports import Ports
 from consensus_lab.zookeeper.client import CreateMode
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.configuration.properties import parse_properties
-from consensus_lab.zookeeper.serve.faults import control, looking
+from consensus_lab.zookeeper.serve.faults import control
 from consensus_lab.zookeeper.serve.layout import line_of
 from consensus_lab.zookeeper.serve.monitoring.four_letter import WORDS
 from consensus_lab.zookeeper.testing import FaultError, ensemble, server
-from consensus_lab.zookeeper.testing.settings import settings_of
+from consensus_lab.zookeeper.testing.processes import settings_of
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.wire import four_letters
 from tests.zookeeper.testing.fresh import assert_as_new, kazoo, make_a_mess, reset_the_mess
@@ -187,7 +187,7 @@ def test_a_client_that_was_kept_away_for_long_gets_longer_to_come_back(zookeeper
         may_return.wait(PATIENCE)
 
     def looks(seconds):
-        for number, _ in enumerate(looking.looks(seconds)):
+        for number, _ in enumerate(control.looks(seconds)):
             yield may_return.set() if number else None
 
     monkeypatch.setattr(KazooRetry, "__init__", partialmethod(KazooRetry.__init__, sleep_func=pause))

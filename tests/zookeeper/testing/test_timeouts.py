@@ -59,7 +59,7 @@ def silent_through(servers, fault):
 
 @pytest.fixture
 def slow_faults(monkeypatch):
-    monkeypatch.setattr("consensus_lab.zookeeper.testing.slow_faults.real_clock", itertools.count(0, 25).__next__)
+    monkeypatch.setattr("consensus_lab.zookeeper.testing.servers.real_clock", itertools.count(0, 25).__next__)
 
 
 def test_the_log_names_a_session_that_timed_out_and_no_other(servers):

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from consensus_lab.zookeeper.connect.answer import Answer
+from consensus_lab.zookeeper.connect.calls import Answer
 from consensus_lab.zookeeper.testing.answers_report import still_waiting
 from consensus_lab.zookeeper.testing.user_run import UserRun, _may_ask, last_session_of
 from tests.patience import PATIENCE

@@ -6,8 +6,8 @@ import struct
 
 import pytest
 
-from consensus_lab.zookeeper.wire import layouts
-from consensus_lab.zookeeper.wire.layouts import Layouts
+from consensus_lab.zookeeper.wire import jute
+from consensus_lab.zookeeper.wire.jute import Layouts
 
 
 def test_packed_values_of_any_length_are_unpacked() -> None:
@@ -24,7 +24,7 @@ def test_a_negative_length_has_no_layout() -> None:
 
 
 def test_no_more_lengths_are_kept_than_allowed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(layouts, "KEPT", 3)
+    monkeypatch.setattr(jute, "KEPT", 3)
     kept = Layouts(">{}s")
     for length in range(10):
         assert kept[length](b"") == bytes(length)

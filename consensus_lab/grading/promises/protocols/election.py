@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, sending, short, shuffled
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, sending, short, shuffled
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Context
 from consensus_lab.language.sentences import tr
@@ -61,7 +61,7 @@ def judges_votes(trial: Trial) -> None:
     """Epoch, zxid and number decide in this order, and a server of weight 0 never wins."""
     weights = ("1", "1", "1", "0", "1", "1", "1", "1", "1", "1", "0")[: pick(trial, (3, 4, 11, 11))]
     protocol: Any = election if issubclass(trial.kind, Peer) else zab
-    node = Alone(trial, protocol.cast(len(weights), weights=weights, peer=trial.kind), "n1")
+    node = SingleNode(trial, protocol.cast(len(weights), weights=weights, peer=trial.kind), "n1")
     for old, new in _pairs(trial, [sid for sid in (1, 2, 3, 4, 9, 10, 11) if sid <= len(weights)]):
         weightless = weights[new.sid - 1] == "0"
         pair, lightest = {"new": Short(new), "old": Short(old)}, address_of(old.sid)
@@ -108,7 +108,7 @@ class _Election:
         self.round = pick(trial, (2, 1, 10, 258))
         self.mine = self.votes[int(me[1:]) - 1]
         self.node, self.library = (
-            Alone(who, election.cast(size, peer=kind, **disks), me, logical_clock=self.round - 1)
+            SingleNode(who, election.cast(size, peer=kind, **disks), me, logical_clock=self.round - 1)
             for who, kind in ((trial, trial.kind), (None, None))
         )
         self.node.wording = _in_words

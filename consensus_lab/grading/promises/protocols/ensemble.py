@@ -7,10 +7,10 @@ from itertools import chain, permutations, zip_longest
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Short, pick
 from consensus_lab.grading.promises.backlog import LONG
 from consensus_lab.grading.promises.protocols.election import judges_votes
 from consensus_lab.grading.promises.protocols.zab import commits_in_order
+from consensus_lab.grading.promises.single_node import Short, pick
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address, Context, Send
 from consensus_lab.language.sentences import tr

@@ -6,16 +6,17 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset, up_to
+from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.backlog import LONG
-from consensus_lab.grading.promises.protocols.multi_paxos_wording import in_words, vote_in_words, without_a_vote
 from consensus_lab.grading.promises.protocols.paxos import ballots
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, sending, short, shuffled, subset, up_to
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos import cast
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put, Store, execute
+from consensus_lab.protocols.multi_paxos.messages import Accept, Chosen, Commit, Decisions, Promise, Request
 
 CLIENTS = ("c1", "c2", "c10")
 OPERATIONS: tuple[Operation, ...] = (
@@ -27,17 +28,17 @@ RED, BLUE = m.Request("c1", 1, Put("x", "red")), m.Request("c2", 1, Put("x", "bl
 COMMANDS: tuple[m.Command, ...] = (RED, BLUE, m.NOOP, m.Request("c1", 2, Get("x")))
 
 
-def last_server(trial: Trial, size: int = 3, clients: int = 0, **parameters: Any) -> Alone:
-    node = Alone(trial, cast(size, clients, wishes=(), server=trial.kind, **parameters), f"s{size}")
+def last_server(trial: Trial, size: int = 3, clients: int = 0, **parameters: Any) -> SingleNode:
+    node = SingleNode(trial, cast(size, clients, wishes=(), server=trial.kind, **parameters), f"s{size}")
     node.wording = in_words
     return node
 
 
-def _servers(node: Alone) -> list[Address]:
+def _servers(node: SingleNode) -> list[Address]:
     return [other for other in node.others if other.startswith("s")]
 
 
-def stands(node: Alone, above: int = 1) -> m.Ballot:
+def stands(node: SingleNode, above: int = 1) -> m.Ballot:
     """Let the server ask for promises in a ballot above this number, and count its own."""
     with node.quietly():
         if _servers(node):
@@ -68,7 +69,7 @@ def proposes_the_highest_votes(trial: Trial) -> None:
     proposes_for_each_slot(trial, node, reported, applied)
 
 
-def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[m.Accept], applied: int) -> None:
+def proposes_for_each_slot(trial: Trial, node: SingleNode, reported: list[m.Accept], applied: int) -> None:
     """In its last step a new leader has proposed what these votes demand, for all slots after `applied`."""
     proposed = {accept.slot: accept.command for accept in node.turn.sent(m.Accept)}
     for slot in range(applied + 1, max((vote.slot for vote in reported), default=0) + 1):
@@ -84,7 +85,7 @@ def proposes_for_each_slot(trial: Trial, node: Alone, reported: list[m.Accept], 
 
 
 def _applies(
-    trial: Trial, node: Alone, log: Sequence[m.Command], before: int, least: int, most: int, why: str = ""
+    trial: Trial, node: SingleNode, log: Sequence[m.Command], before: int, least: int, most: int, why: str = ""
 ) -> int:
     """In its last step the server has applied the log after `before`, up to a slot within these limits. Returns it."""
     last = before + len(node.turn.decided)
@@ -156,7 +157,7 @@ def relies_on_this_ballot(trial: Trial) -> None:
 
 
 def learns(
-    trial: Trial, node: Alone, log: Sequence[m.Command], messages: Iterable[m.Accept | m.Commit | m.Decisions]
+    trial: Trial, node: SingleNode, log: Sequence[m.Command], messages: Iterable[m.Accept | m.Commit | m.Decisions]
 ) -> None:
     """Deliver these messages about this log, and judge after each what the server has learned and applied."""
     votes: dict[int, m.Ballot] = {}
@@ -241,7 +242,7 @@ class _Machine:
                 result = execute(self.store, command.operation)
                 self.table[command.client] = m.Reply(command.client, command.number, result, len(self.log))
 
-    def is_that_of(self, node: Alone) -> None:
+    def is_that_of(self, node: SingleNode) -> None:
         why = tr("A request takes effect once, and never after a later one of its client.")
         node.has("store", self.store, why)
         why = tr("It holds the reply to each client's latest request, with the slot in which that took effect.")
@@ -379,3 +380,112 @@ def reads_are_fresh(trial: Trial) -> None:
         "Every message that was not lost has arrived, but {reads} got no answer.", reads=Short(list(reads.waiting))
     )
     reads.node.must(not reads.waiting, why)
+
+
+# -- mixtures ----------------------------------------------------------------------------------------------------------
+# The promises of lesson 04 that are played for every mixture of up to three votes or slots, and one for a crowd.
+
+OLD, NEW, NEWEST = m.Ballot(9, "s2"), m.Ballot(10, "s1"), m.Ballot(10, "s2")
+VOTES = pools.mixtures((m.Accept(OLD, 1, RED, 0), m.Accept(NEW, 1, BLUE, 0), m.Accept(NEWEST, 1, m.NOOP, 0)))
+SLOTS = pools.mixtures(("vote", "old vote", "nothing", "decision"))
+
+
+def proposes_after(trial: Trial, votes: tuple[m.Accept, ...]) -> None:
+    """P2c, if the other servers of a majority report these votes for slot 1."""
+    size = 2 * len(votes) + 1
+    trial.given("with {count} servers", count=size)
+    node = last_server(trial, size)
+    ballot = stands(node, NEWEST.number)
+    for server, vote in zip(node.others, votes, strict=False):
+        node.hears(server, m.Promise(ballot, (vote,), None))
+    proposes_for_each_slot(trial, node, list(votes), 0)
+
+
+def learns_from(trial: Trial, slots: tuple[str, ...], outbid: bool) -> None:
+    """The server has this for the first slots, and hears that they are chosen.
+
+    If the leader is `outbid`, the server has promised a higher ballot by then. What was chosen stays chosen.
+    """
+    node = last_server(trial, 4)
+    learns(trial, node, COMMANDS, _news(node, slots, outbid))
+
+
+def _news(node: SingleNode, slots: tuple[str, ...], outbid: bool) -> Iterator[m.Accept | m.Commit | m.Decisions]:
+    numbered = list(enumerate(slots, 1))
+    yield from (m.Accept(OLD, slot, COMMANDS[slot], 0) for slot, has in numbered if has == "old vote")
+    yield from (m.Accept(NEW, slot, COMMANDS[slot - 1], 0) for slot, has in numbered if has == "vote")
+    yield from (m.Decisions(slot, (COMMANDS[slot - 1],), slot) for slot, has in numbered if has == "decision")
+    if outbid:
+        node.hears(NEWEST.proposer, m.Prepare(NEWEST, 1))
+    yield m.Commit(NEW, len(slots))
+
+
+def remembers_every_client(trial: Trial, count: int) -> None:
+    """So many clients add 1 each, and then all their requests are chosen again. A table with a limit forgets some."""
+    trial.given("when {count} clients add 1 to x, and each request is chosen in two slots", count=count)
+    node = last_server(trial)
+    requests = tuple(m.Request(f"c{number}", 1, Add("x", 1)) for number in range(1, count + 1))
+    with node.quietly():
+        node.hears("s1", m.Decisions(1, requests * 2, 2 * count))
+    trial.require(
+        node.process.store == {"x": count},
+        "the store is {store}, and self.client_table has {known} clients. A request may come again at any time, so no "
+        "client may be forgotten.",
+        store=Short(node.process.store),
+        known=len(node.process.client_table),
+    )
+
+
+# -- wording -----------------------------------------------------------------------------------------------------------
+# The messages of lesson 04 as clauses. Written out they are nested three deep, and its handout names only some.
+
+
+@short.register
+def _request(request: Request) -> str:
+    said = "{operation} [request {number} of {client}]"
+    return tr(said, operation=short(request.operation), number=request.number, client=request.client)
+
+
+@short.register
+def _chosen(chosen: Chosen) -> str:
+    return tr("{command} for slot {slot}", command=short(chosen.command), slot=chosen.slot)
+
+
+def vote_in_words(vote: Accept) -> str:
+    return tr(
+        "{proposal} in ballot {ballot}", proposal=short(Chosen(vote.slot, vote.command)), ballot=short(vote.ballot)
+    )
+
+
+def without_a_vote(server: Any, before: int) -> str:
+    """The likely reason why a server has stopped too early: a slot after `before` that it knows by no vote of use."""
+    newest = max((vote.ballot for vote in server.votes.values()), default=None)
+    for slot in range(before + 1, server.applied + 1):
+        if slot in server.decisions and (slot not in server.votes or server.votes[slot].ballot != newest):
+            return " " + tr("Slot {slot} is decided already, so it needs no vote.", slot=slot)
+    return ""
+
+
+def in_words(message: Any, node: Address) -> str:
+    match message:
+        case Accept(committed=0):
+            return tr("{node} proposes {vote}", node=node, vote=vote_in_words(message))
+        case Accept(committed=slot):
+            both = "{node} proposes {vote}, and says that the log is chosen up to slot {slot}"
+            return tr(both, node=node, vote=vote_in_words(message), slot=slot)
+        case Commit(ballot, slot):
+            news = "{node} says in ballot {ballot} that the log is chosen up to slot {slot}"
+            return tr(news, node=node, ballot=short(ballot), slot=slot)
+        case Decisions(slot, (command,)):
+            return tr(
+                "{node} says that {command} is chosen for slot {slot}", node=node, command=short(command), slot=slot
+            )
+        case Decisions(slot, commands):
+            several = "{node} sends the chosen commands of slots {first} to {last}"
+            return tr(several, node=node, first=slot, last=slot + len(commands) - 1)
+        case Promise(ballot, ()):
+            return tr("{node} promises ballot {ballot} and has no vote", node=node, ballot=short(ballot))
+        case Promise(ballot, votes):
+            voted = "{node} promises ballot {ballot} and has accepted {votes}"
+            return tr(voted, node=node, ballot=short(ballot), votes=tr("; ").join(map(vote_in_words, votes)))
+    return sending(message, node)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset, up_to
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, shuffled, subset, up_to
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
@@ -24,7 +24,7 @@ def ballots(trial: Trial, count: int, proposers: tuple[str, ...] = PROPOSERS) ->
     return sorted(rest.pop(pick(trial, range(len(rest)))) for _ in range(min(count, len(rest))))
 
 
-def _requests(trial: Trial, node: Alone) -> Iterator[tuple[m.Prepare | m.Accept, m.Ballot, m.Accept | None]]:
+def _requests(trial: Trial, node: SingleNode) -> Iterator[tuple[m.Prepare | m.Accept, m.Ballot, m.Accept | None]]:
     """Deliver requests in any order, with crashes between them. Yields each with the promise and the vote before it."""
     proposals = [m.Accept(ballot, pick(trial, VALUES)) for ballot in ballots(trial, 5)]
     promised, accepted = m.BOTTOM, None
@@ -44,7 +44,7 @@ def _requests(trial: Trial, node: Alone) -> Iterator[tuple[m.Prepare | m.Accept,
 
 def foresees(trial: Trial) -> None:
     """The prediction is the acceptor's answer."""
-    node = Alone(trial, cast(3, acceptor=trial.kind), "a1")
+    node = SingleNode(trial, cast(3, acceptor=trial.kind), "a1")
     for request, _, _ in _requests(trial, node):
         for surprise in node.process.surprises:
             trial.fail(
@@ -61,7 +61,7 @@ def foresees(trial: Trial) -> None:
 def acceptor_keeps_its_word(trial: Trial) -> None:
     """Phases 1b and 2b: what is answered, to whom, and what is on disk by then."""
     players = cast(3, 3, pick(trial, (1, 2, 3)), acceptor=trial.kind)
-    node = Alone(trial, players, "a1", slow=True)
+    node = SingleNode(trial, players, "a1", slow=True)
     for request, promised, accepted in _requests(trial, node):
         turn, ballot = node.turn, request.ballot
         answer = m.Promise(ballot, accepted) if isinstance(request, m.Prepare) else m.Accepted(ballot, request.value)
@@ -96,7 +96,7 @@ def proposes_the_highest_vote(trial: Trial) -> None:
     """P2c, in one ballot after another."""
     size, own = pick(trial, (3, 1, 2, 4, 5, 7, 9, 10, 11)), pick(trial, VALUES)
     trial.given("with {count} acceptors and the client's value {value}", count=size, value=Short(own))
-    node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
+    node = SingleNode(trial, cast(3, size, 1, proposer=trial.kind), "p1")
     acceptors = _begins(node, own)
     for _ in range(3):
         votes = [None, *(m.Accept(each, pick(trial, VALUES)) for each in ballots(trial, pick(trial, (0, 1, 2, 3, 3))))]
@@ -112,19 +112,19 @@ def proposes_after(trial: Trial, votes: tuple[m.Accept | None, ...]) -> None:
     """The same for a majority that reports these votes."""
     size = 2 * len(votes) - 1
     trial.given("with {count} acceptors and the client's value {value}", count=size, value="green")
-    node = Alone(trial, cast(3, size, 1, proposer=trial.kind), "p1")
+    node = SingleNode(trial, cast(3, size, 1, proposer=trial.kind), "p1")
     acceptors = _begins(node, "green")
     _proposes(node, dict(zip(acceptors, votes, strict=False)), "green")
 
 
-def _begins(node: Alone, own: object) -> list[str]:
+def _begins(node: SingleNode, own: object) -> list[str]:
     """Give a proposer its client's value. Returns the acceptors."""
     with node.quietly():
         node.hears(CLIENT, m.Propose(own))
     return [other for other in node.others if other.startswith("a")]
 
 
-def _proposes(node: Alone, reported: dict[str, m.Accept | None], own: object) -> None:
+def _proposes(node: SingleNode, reported: dict[str, m.Accept | None], own: object) -> None:
     highest = max(filter(None, reported.values()), key=lambda vote: vote.ballot, default=None)
     with node.quietly():  # its next ballot must be above all votes
         if highest and highest.ballot > node.process.ballot:
@@ -146,7 +146,7 @@ def learns_from_a_majority(trial: Trial) -> None:
     """A value is learned and announced exactly when a majority has voted for it in one ballot."""
     size = pick(trial, (3, 1, 2, 4, 5, 6, 7))
     trial.given("with {count} acceptors", count=size)
-    node = Alone(trial, cast(3, size, 1, learner=trial.kind), "l1")
+    node = SingleNode(trial, cast(3, size, 1, learner=trial.kind), "l1")
     acceptors, chosen = [other for other in node.others if other.startswith("a")], pick(trial, VALUES)
     votes: list[tuple[str, m.Accepted]] = []
     for ballot in ballots(trial, 3):
@@ -177,7 +177,7 @@ def learns_from_a_majority(trial: Trial) -> None:
 def never_repeats_a_ballot(trial: Trial) -> None:
     """Each ballot is its own, higher than all before, and on disk before it is used."""
     me = pick(trial, PROPOSERS)
-    node = Alone(trial, cast(3, proposer=trial.kind), me)
+    node = SingleNode(trial, cast(3, proposer=trial.kind), me)
     used = seen = m.BOTTOM
     node.hears(CLIENT, m.Propose("red"))
     for _ in range(7):

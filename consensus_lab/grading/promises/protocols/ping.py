@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, subset
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
@@ -18,7 +18,7 @@ FEW_SEATS: tuple[list[str], ...] = (["A1", "A2"], ["", "A1"], [])
 def asks_for_the_seat(trial: Trial) -> None:
     """Each wish of the client becomes one request, and the answer is awaited."""
     server = pick(trial, SERVERS)
-    caller = Alone(trial, cast(caller=trial.kind), "caller", server=server)
+    caller = SingleNode(trial, cast(caller=trial.kind), "caller", server=server)
     for _ in range(3):
         seat = pick(trial, SEATS)
         turn = caller.hears(CLIENT, Book(seat))
@@ -34,7 +34,7 @@ def asks_for_the_seat(trial: Trial) -> None:
 def reports_unknown(trial: Trial) -> None:
     """The client hears Unknown, and nothing else for this wish."""
     server = pick(trial, SERVERS)
-    caller = Alone(trial, cast(caller=trial.kind), "caller", server=server)
+    caller = SingleNode(trial, cast(caller=trial.kind), "caller", server=server)
     for _ in range(3):
         seat = pick(trial, SEATS)
         caller.hears(CLIENT, Book(seat))
@@ -53,7 +53,7 @@ def books_once(trial: Trial) -> None:
     """A seat is on disk once, and before each Done. Any other seat is refused."""
     seats = frozenset(subset(trial, SEATS[:5]) or pick(trial, FEW_SEATS))
     trial.given("with the seats {seats}", seats=Short(seats))
-    server = Alone(trial, cast(server=trial.kind), "server", slow=True, seats=seats)
+    server = SingleNode(trial, cast(server=trial.kind), "server", slow=True, seats=seats)
     booked: list[Booked] = []
     for _ in range(8):
         if pick(trial, (False, False, False, False, True)):

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from functools import partial
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, pick, shuffled, subset
 from consensus_lab.grading.promises.protocols import two_phase_commit as two_phase
 from consensus_lab.grading.promises.protocols.two_phase_commit import COORDINATOR, begun, concluded, undecided
+from consensus_lab.grading.promises.single_node import SingleNode, pick, shuffled, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.three_phase_commit import cast
@@ -16,8 +16,8 @@ from consensus_lab.protocols.three_phase_commit import messages as m
 from consensus_lab.protocols.three_phase_commit.coordinator import PREACKS_WITHIN
 
 
-def _after_all_votes(trial: Trial) -> tuple[Alone, str]:
-    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
+def _after_all_votes(trial: Trial) -> tuple[SingleNode, str]:
+    node = SingleNode(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx, order = begun(trial, node), shuffled(trial, node.others)
     for voter in (*order[1:], order[0]):
         node.hears(voter, m.Yes(tx))
@@ -54,12 +54,14 @@ def commits_without_the_silent(trial: Trial) -> None:
     node.must(turn.sent() == [m.Commit(tx)], tr("A participant that comes back and asks must hear the decision."))
 
 
-def _voted(trial: Trial, *, knows: bool, variant: str = "skeen", size: int = 0) -> tuple[Alone, str]:
+def _voted(trial: Trial, *, knows: bool, variant: str = "skeen", size: int = 0) -> tuple[SingleNode, str]:
     """A participant that has voted yes. If it `knows`, it has received PreCommit. Without a `size`, that is drawn."""
     players = cast(size or pick(trial, pools.NODES), variant=variant, participant=trial.kind)
     tx = two_phase.TRANSACTIONS[0] if size else pick(trial, two_phase.TRANSACTIONS)
     me = "p1" if variant == "termination" else pick(trial, players.addresses[1:])
-    node = Alone(trial, players, me, tx=tx, coordinator=COORDINATOR if size else pick(trial, two_phase.COORDINATORS))
+    node = SingleNode(
+        trial, players, me, tx=tx, coordinator=COORDINATOR if size else pick(trial, two_phase.COORDINATORS)
+    )
     with node.quietly():
         node.hears(node.process.coordinator, m.CanCommit(tx))
         if knows:
@@ -121,7 +123,9 @@ def terminates_after(trial: Trial, states: tuple[m.State, ...], knows: bool, sil
     _finishes(node, tx, dict(zip(peers, states, strict=False)), list)
 
 
-def _finishes(node: Alone, tx: str, reports: dict[str, m.State], in_order: Callable[[list[str]], list[str]]) -> None:
+def _finishes(
+    node: SingleNode, tx: str, reports: dict[str, m.State], in_order: Callable[[list[str]], list[str]]
+) -> None:
     peers, knows = node.others[1:], node.process.state is m.State.PRECOMMIT
     node.fires(m.CommitOverdue(tx) if knows else m.PreCommitOverdue(tx))
     for peer, state in reports.items():

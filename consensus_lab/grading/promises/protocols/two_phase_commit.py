@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, shuffled, subset
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, shuffled, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr
@@ -18,14 +18,14 @@ COORDINATORS = (COORDINATOR, "manager")
 TRANSACTIONS = ("T1", "T2", "T10")
 
 
-def undecided(node: Alone, why: str) -> None:
+def undecided(node: SingleNode, why: str) -> None:
     """In its last step the node has not decided, written or sent a verdict."""
     turn = node.turn
     written = [record for record in turn.written if isinstance(record, m.Verdict)]
     node.must(not (turn.decided or turn.sent(m.Commit, m.Abort) or written), why)
 
 
-def concluded(node: Alone, verdict: m.Verdict, receivers: Iterable[Address], why: str) -> None:
+def concluded(node: SingleNode, verdict: m.Verdict, receivers: Iterable[Address], why: str) -> None:
     """In its last step the node has decided this, and sent it to these nodes when it was on disk."""
     turn = node.turn
     node.must(set(turn.decided) == {verdict} and set(turn.sent(m.Commit, m.Abort)) <= {verdict}, why)
@@ -33,7 +33,7 @@ def concluded(node: Alone, verdict: m.Verdict, receivers: Iterable[Address], why
     node.must(turn.receivers(verdict) >= set(receivers), tr("Every participant must be sent the decision."))
 
 
-def begun(trial: Trial, node: Alone) -> str:
+def begun(trial: Trial, node: SingleNode) -> str:
     """Let a coordinator ask for votes. Returns the transaction."""
     tx = pick(trial, TRANSACTIONS)
     trial.given("with the participants {nodes}", nodes=", ".join(node.others))
@@ -44,7 +44,7 @@ def begun(trial: Trial, node: Alone) -> str:
 
 def commits_with_all_votes(trial: Trial) -> None:
     """Commit comes with the last participant's yes, however often the others' arrive."""
-    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
+    node = SingleNode(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx, order = begun(trial, node), shuffled(trial, node.others)
     for count, voter in enumerate(order[:-1], 1):
         for sender in (voter, *subset(trial, order[:count][-2:])):
@@ -64,7 +64,7 @@ def commits_with_all_votes(trial: Trial) -> None:
     _tells_until_all_know(trial, node, m.Commit(tx))
 
 
-def _tells_until_all_know(trial: Trial, node: Alone, verdict: m.Verdict) -> None:
+def _tells_until_all_know(trial: Trial, node: SingleNode, verdict: m.Verdict) -> None:
     missing = shuffled(trial, node.others)
     while missing:
         if pick(trial, (False, True)):
@@ -75,14 +75,14 @@ def _tells_until_all_know(trial: Trial, node: Alone, verdict: m.Verdict) -> None
     node.has("state", m.State.DONE, tr("All have acknowledged the decision, so the transaction is over."))
 
 
-def _participant(trial: Trial) -> tuple[Alone, str, str]:
+def _participant(trial: Trial) -> tuple[SingleNode, str, str]:
     tx, value = pick(trial, TRANSACTIONS), pick(trial, ("old", "T0", "", *pools.LIKE_NOTHING))
     trial.given("with self.value = {value}", value=Short(value))
     me, coordinator = pick(trial, ("p1", "p2")), pick(trial, COORDINATORS)
-    return Alone(trial, cast(participant=trial.kind), me, tx=tx, value=value, coordinator=coordinator), tx, value
+    return SingleNode(trial, cast(participant=trial.kind), me, tx=tx, value=value, coordinator=coordinator), tx, value
 
 
-def _obeys(trial: Trial, node: Alone, tx: str, old: str) -> None:
+def _obeys(trial: Trial, node: SingleNode, tx: str, old: str) -> None:
     """A participant in doubt holds the lock and the new value, and can still go either way."""
     why = tr("Until the decision comes, the resource is locked and has the new value.")
     for name, value in (("state", m.State.READY), ("lock", tx), ("value", tx)):
@@ -111,7 +111,7 @@ def promises_on_disk(trial: Trial) -> None:
     _obeys(trial, node, tx, old)
 
 
-def _waits_for_the_decision(node: Alone, tx: str) -> None:
+def _waits_for_the_decision(node: SingleNode, tx: str) -> None:
     why = tr("DecisionOverdue must fire after DECISION_WITHIN seconds, because a message may be lost.")
     node.runs(m.DecisionOverdue(tx), DECISION_WITHIN, why)
 
@@ -135,7 +135,7 @@ def keeps_asking(trial: Trial) -> None:
 
 def resumes(trial: Trial) -> None:
     """After each crash the verdict on disk is announced, and sent until all have acknowledged it."""
-    node = Alone(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
+    node = SingleNode(trial, cast(pick(trial, pools.NODES), coordinator=trial.kind), COORDINATOR)
     tx = begun(trial, node)
     verdicts: tuple[m.Verdict, ...] = m.Commit(tx), m.Abort(tx)
     verdict = pick(trial, verdicts)
@@ -161,7 +161,7 @@ def aborts_for_good(trial: Trial) -> None:
     players = cast(size, variant="cooperative", participant=trial.kind)
     me, asker, *_ = shuffled(trial, players.addresses[1:])
     trial.given("at {node}, which has not voted", node=me)
-    node = Alone(trial, players, me, tx=tx, willing=pick(trial, (True, False)))
+    node = SingleNode(trial, players, me, tx=tx, willing=pick(trial, (True, False)))
     turn = node.hears(asker, m.DecisionRequest(tx))
     node.must(
         asker in turn.receivers(m.Abort(tx)), tr("Nobody can have committed, so the one that asks must hear Abort.")

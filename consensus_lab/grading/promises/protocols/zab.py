@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.alone import Alone, Short, pick, short, shuffled, subset
 from consensus_lab.grading.promises.backlog import LONG
+from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, short, shuffled, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr
@@ -27,8 +27,8 @@ LEADER = "n3"
 """The leader of a student's follower, which is n1."""
 
 
-def _server(trial: Trial, size: int, me: Address, log: str = "", **parameters: Any) -> Alone:
-    return Alone(trial, cast(size, logs=(log,) * size, ticking=False, peer=trial.kind, **parameters), me)
+def _server(trial: Trial, size: int, me: Address, log: str = "", **parameters: Any) -> SingleNode:
+    return SingleNode(trial, cast(size, logs=(log,) * size, ticking=False, peer=trial.kind, **parameters), me)
 
 
 @short.register
@@ -36,7 +36,7 @@ def _only_its_zxid(txn: Txn) -> str:
     return f"Txn({short(txn.zxid)}, …)"
 
 
-def _log(node: Alone) -> Short:
+def _log(node: SingleNode) -> Short:
     return Short(node.process.log, lambda log: tr("the log {log}", log=short(log)) if log else tr("an empty log"))
 
 
@@ -47,7 +47,7 @@ def _txn(epoch: int, counter: int) -> Txn:
 # -- a leader ----------------------------------------------------------------------------------------------------------
 
 
-def _elect(node: Alone) -> None:
+def _elect(node: SingleNode) -> None:
     with node.quietly():
         for other in node.others:
             if other in node.process.quorum.members:
@@ -55,14 +55,14 @@ def _elect(node: Alone) -> None:
         node.fires(FinalizeWait())
 
 
-def _register(node: Alone, learner: Address, accepted: int = 0, connection: int = 1) -> None:
+def _register(node: SingleNode, learner: Address, accepted: int = 0, connection: int = 1) -> None:
     with node.quietly():
         node.hears(learner, m.Connect(connection))
     info = m.FOLLOWERINFO if learner in node.process.quorum.members else m.OBSERVERINFO
     node.hears(learner, info(Zxid(accepted, 0), int(learner[1:])))
 
 
-def _establish(node: Alone, learners: Sequence[Address]) -> None:
+def _establish(node: SingleNode, learners: Sequence[Address]) -> None:
     """Lead these learners, whose logs equal the leader's, into the phase of broadcast."""
     _elect(node)
     with node.quietly():
@@ -76,7 +76,7 @@ def _establish(node: Alone, learners: Sequence[Address]) -> None:
             node.hears(learner, ACK(Zxid(node.process.epoch, 0)))
 
 
-def _write(node: Alone, count: int) -> list[Zxid]:
+def _write(node: SingleNode, count: int) -> list[Zxid]:
     """Let clients write. Returns the zxids of all proposals that are not committed."""
     with node.quietly():
         for _ in range(count):
@@ -129,7 +129,7 @@ def commits_in_order(trial: Trial) -> None:
         _acknowledge(trial, node, server, next(own) if server == node.me else zxid)
 
 
-def _acknowledge(trial: Trial, node: Alone, server: Address, zxid: Zxid) -> None:
+def _acknowledge(trial: Trial, node: SingleNode, server: Address, zxid: Zxid) -> None:
     """Ask the rule before the ACK is delivered, because the library cannot go on after a commit out of order."""
     leader = node.process
     acks = {each: set(servers) for each, servers in leader.outstanding.items()}
@@ -197,7 +197,7 @@ def synchronises(trial: Trial, backlog: bool = False) -> None:
 # -- a follower --------------------------------------------------------------------------------------------------------
 
 
-def _follow(node: Alone, epoch: int) -> None:
+def _follow(node: SingleNode, epoch: int) -> None:
     """Find the leader, and accept its epoch."""
     vote = Vote(epoch - 1, Zxid(epoch - 1, 99), int(LEADER[1:]))
     with node.quietly():
@@ -208,7 +208,7 @@ def _follow(node: Alone, epoch: int) -> None:
         node.hears(LEADER, m.LEADERINFO(Zxid(epoch, 0)))
 
 
-def _follower(trial: Trial, **parameters: Any) -> tuple[Alone, int]:
+def _follower(trial: Trial, **parameters: Any) -> tuple[SingleNode, int]:
     """A follower with some log, and the epoch of the leader that is about to synchronise it."""
     node = _server(trial, 3, "n1", pick(trial, LOGS), **parameters)
     epoch: int = node.process.current_epoch + pick(trial, (1, 2, 9))
@@ -251,7 +251,7 @@ def logs_then_acknowledges(trial: Trial) -> None:
             open_ones += new
 
 
-def _after_a_snapshot(trial: Trial, node: Alone, epoch: int) -> int:
+def _after_a_snapshot(trial: Trial, node: SingleNode, epoch: int) -> int:
     """Let the follower take a snapshot and some proposals, and then find a new leader. Returns that one's epoch."""
     base = _txn(epoch, pick(trial, (1, 3, 9)))
     more = [PROPOSAL(_txn(epoch, base.zxid.counter + step + 1)) for step in range(pick(trial, (0, 1, 3)))]

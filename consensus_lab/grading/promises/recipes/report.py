@@ -13,12 +13,11 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.grading.findings import Finding, NeverEnds, Refuted
-from consensus_lab.grading.printing import Printed
+from consensus_lab.grading.findings import Finding, NeverEnds, Printed, Refuted
+from consensus_lab.grading.promises.common_errors import with_advice
 from consensus_lab.grading.promises.recipes.game import Game
 from consensus_lab.grading.promises.recipes.promise import Broken
 from consensus_lab.grading.promises.recipes.run import Run, Step
-from consensus_lab.grading.promises.slips import with_advice
 from consensus_lab.grading.recipe_checks import LIBRARY, not_written
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit

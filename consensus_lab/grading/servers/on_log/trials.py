@@ -14,22 +14,262 @@ from __future__ import annotations
 import asyncio
 import os
 import sys
-from collections.abc import Sequence
-from contextlib import redirect_stdout
+import threading
+import time
+import traceback
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import redirect_stdout, suppress
+from itertools import count, pairwise
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NamedTuple, NoReturn
 
-from consensus_lab.grading.servers.aimed_faults import Failed
+from kazoo.exceptions import KazooException
+from kazoo.handlers.threading import KazooTimeoutError
+
+from consensus_lab.grading.servers.aimed_faults import Failed, last_line_of
+from consensus_lab.grading.servers.ensemble_clients import SESSION, session
 from consensus_lab.grading.servers.on_log.checks import lock_of
-from consensus_lab.grading.servers.on_log.clients import YOURS
-from consensus_lab.grading.servers.on_log.faults import Faults
 from consensus_lab.grading.servers.trial_process import SIZE, Outcome, begin_trial, judge_and_end
-from consensus_lab.language.sentences import tr
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.ports import HOST
+from consensus_lab.presentation.picture import Names
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZooKeeper, again
+from consensus_lab.zookeeper.connect import NoServer, connect
+from consensus_lab.zookeeper.connect.recipe_run import OURS
 from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble, LogProcess
+
+# -- faults ------------------------------------------------------------------------------------------------------------
+# Strikes three servers on a log, waits for what must follow, and says what went wrong.
+#
+# Every wait is for a condition. A right log must pass on a very busy machine, where a server may get no processor for
+# longer than the log's timeouts, so that no leader lasts. Two things see to that:
+#
+# - Patience is counted in looks, and not in seconds. Each look asks every server, so looks are slow when servers are.
+# - When a look or a wait takes long, the timers of all servers are slowed down alike, up to `SLOWEST` times. For the
+#   log that is as if the machine had become so much faster.
+#
+# Safety does not depend on time: a lost write or a second holder of the lock is wrong on any machine.
+
+LOOK_EVERY = 0.1  # seconds
+PATIENCE = 500  # looks
+BRIEFLY = 50  # looks
+QUICK_LOOK, QUICK_WAIT = 0.1, 3.0
+"""Seconds. If a look or a wait takes n times as long, timers run n times as long, too."""
+SLOWEST = 8.0
+RECOVERY = 0.95
+"""What is left of that after one more look."""
+NO_ANSWER = 0.1
+"""What a look counts for if a server has not answered it. Such a server is starting, or waits for the processor."""
+SERVING = ("leader", "follower")
+
+
+class Faults:
+    """The servers, their clients, and the faults so far. Every method that waits raises Failed or PortTaken."""
+
+    def __init__(self, ensemble: LogEnsemble) -> None:
+        self.ensemble, self.servers = ensemble, ensemble.members
+        self.history: list[str] = []
+        self.clients = Clients(lambda: len(self.history))
+        self.counts = dict.fromkeys(("killed servers", "cut servers", "kept writes"), 0)
+        self._roles: dict[int, str] = {}
+        self._warnings: list[str] = []
+        self._slowed = 1.0
+
+    # -- faults --------------------------------------------------------------------------------------------------------
+
+    def kill(self, *servers: LogProcess) -> None:
+        for server in servers:
+            server.kill()
+        self.counts["killed servers"] += len(servers)
+        self.history.append(tr("killed: {servers}", servers=self._named(servers)))
+
+    def start(self, *servers: LogProcess) -> None:
+        for server in servers:
+            self._roles.pop(server.sid, None)
+            server.start()
+        self.history.append(tr("started again: {servers}", servers=self._named(servers)))
+
+    def cut(self, server: LogProcess) -> None:
+        server.cut()
+        self.counts["cut servers"] += 1
+        self.history.append(tr("cut off from the other servers: {servers}", servers=self._named([server])))
+
+    def heal(self, server: LogProcess) -> None:
+        server.cut(False)
+        self.history.append(tr("connected again: {servers}", servers=self._named([server])))
+
+    def _named(self, servers: Sequence[LogProcess]) -> str:
+        return str(Names(map(self._name, servers)))
+
+    def _name(self, server: LogProcess) -> str:
+        name = f"s{server.sid}"
+        return tr("{server} (the leader)", server=name) if self._roles.get(server.sid) == "leader" else name
+
+    # -- what must follow ----------------------------------------------------------------------------------------------
+
+    @property
+    def majority(self) -> list[LogProcess]:
+        """The servers that are up and can reach each other."""
+        return [each for each in self.servers if not each.is_cut and not each.killed]
+
+    async def leader(self) -> LogProcess:
+        """The server that says that it leads. If none does, any server: a log needs no leader."""
+        await self.serving()
+        leading = (each for each in self.majority if self._roles[each.sid] == "leader")
+        return next(leading, self.majority[0])
+
+    async def serving(self) -> None:
+        """Wait until the log delivers commands on all servers of the majority."""
+
+        def late() -> list[str]:
+            return [f"s{each.sid}" for each in self.majority if self._roles[each.sid] not in SERVING]
+
+        await self._wait(lambda: not late(), lambda: self._stalled(late()))
+
+    async def writing(self) -> None:
+        """Wait until each server of the majority has acknowledged a write that was sent after this call."""
+        before, done = self.clients.done.copy(), self.clients.done
+
+        def late() -> list[str]:
+            return [f"s{each.sid}" for each in self.majority if done[each.sid] < before[each.sid] + 2]
+
+        await self._wait(lambda: not late(), lambda: self._stalled(late()))
+
+    async def locking(self) -> None:
+        """Wait until a lock of each kind has been taken again."""
+        before, done = self.clients.done.copy(), self.clients.done
+
+        def goes_round() -> bool:
+            return all(any(done[name] > before[name] for name in kind) for kind in (YOURS, KAZOOS))
+
+        try:
+            await self._wait(goes_round, str)
+        except Failed as failed:
+            if failed.args[0]:
+                raise
+            await self.writing()  # if the log has stalled, the lock is not to blame
+            line = sorted(await names_at(_address(self.majority[0]), LOCK) or (), key=lambda name: name[-10:])
+            message = tr(
+                "The servers take writes, but the lock no longer goes round. Its nodes, in their order: {nodes}. A "
+                "name that begins with c1 or c2 is of your lock. Does the first one wait for an event that never "
+                "comes, or has its client forgotten it?",
+                nodes=", ".join(line) or "-",
+            )
+            raise Failed(message) from None
+
+    async def left_behind(self, server: LogProcess) -> None:
+        """Wait until a server that is cut off has noticed that, but not for long: nothing is judged by it."""
+        for _ in range(BRIEFLY):
+            await self._look()
+            if self._roles[server.sid] == "looking":
+                return
+            await asyncio.sleep(LOOK_EVERY)
+
+    async def nothing_lost(self) -> None:
+        """Each server of the majority must have every write that any server has acknowledged."""
+        acknowledged = list(self.clients.writes)
+        await self.serving()
+        for server in self.majority:
+            reading = asyncio.create_task(_written_at(server))
+            try:
+                await self._wait(reading.done, lambda: self._stalled([f"s{server.sid}"]), reading)  # noqa: B023
+            finally:
+                reading.cancel()
+            if lost := [write for write in acknowledged if write.name not in reading.result()]:
+                message = tr(
+                    "The acknowledged write {path} is lost: {server} does not have it. {writer} had acknowledged it "
+                    "{when}. Writes that are lost in all: {count}.",
+                    path=f"{WRITES}/{lost[0].name}",
+                    server=f"s{server.sid}",
+                    writer=f"s{lost[0].sid}",
+                    when=_when(lost[0].faults),
+                    count=len(lost),
+                )
+                raise Failed(message)
+        self.counts["kept writes"] = len(acknowledged)
+
+    def _stalled(self, late: Sequence[str]) -> str:
+        message = tr(
+            "The log makes no progress: {majority} are up and can reach each other, but no new command is delivered on "
+            "{late}.",
+            majority=Names(f"s{each.sid}" for each in self.majority),
+            late=Names(late),
+        )
+        return "\n  ".join([message, *dict.fromkeys(self._warnings)])
+
+    # -- waiting -------------------------------------------------------------------------------------------------------
+
+    async def _wait(
+        self, condition: Callable[[], bool], otherwise: Callable[[], str], task: asyncio.Task[set[str]] | None = None
+    ) -> None:
+        """Look until the condition holds. `task`: look again as soon as this is done."""
+        looks, began = 0.0, time.monotonic()
+        while not await self._holds(condition, began):
+            looks += NO_ANSWER if "starting" in self._roles.values() else 1
+            if looks >= PATIENCE:
+                raise Failed(otherwise())
+            await (asyncio.sleep(LOOK_EVERY) if task is None else asyncio.wait([task], timeout=LOOK_EVERY))
+
+    async def _holds(self, condition: Callable[[], bool], began: float) -> bool:
+        """Look once, and set the speed of the timers by how long this look and the whole wait have taken."""
+        asked = time.monotonic()
+        await self._look()
+        now = time.monotonic()
+        slowed = max(1.0, self._slowed * RECOVERY, (now - asked) / QUICK_LOOK, (now - began) / QUICK_WAIT)
+        self._slowed = min(slowed, SLOWEST)
+        for server in self.servers:
+            if server.switches.slowed != int(self._slowed):
+                server.switch(slowed=int(self._slowed))
+        return condition()
+
+    async def _look(self) -> None:
+        """Ask every server for its role, and raise for anything that has gone wrong meanwhile."""
+        roles = await asyncio.gather(*(server.look() for server in self.servers))
+        self._roles = {server.sid: role for server, role in zip(self.servers, roles, strict=True)}
+        self._warnings += self.ensemble.warnings()
+        for server in self.servers:
+            if server.has_failed:
+                last = last_line_of(server)
+                named = last.startswith(f"s{server.sid} ")
+                raise Failed(last if named else tr("server {sid} has stopped: {reason}", sid=server.sid, reason=last))
+        for one, other in self.clients.overlaps():
+            message = tr(
+                "{one} and {other} held the lock at the same time, {when}.",
+                one=_holder(one),
+                other=_holder(other),
+                when=_when(other.faults),
+            )
+            raise Failed(message)
+        if self.clients.raised:
+            raise Failed(self.clients.raised)
+
+
+def _address(server: LogProcess) -> str:
+    return f"{HOST}:{server.port}"
+
+
+async def _written_at(server: LogProcess) -> set[str]:
+    while (names := await names_at(_address(server), WRITES)) is None:  # noqa: ASYNC110 - only a new try can tell
+        await asyncio.sleep(LOOK_EVERY)
+    return set(names)
+
+
+def _when(faults: int) -> str:
+    return tr("after event {number}", number=faults) if faults else tr("before any fault")
+
+
+def _holder(turn: Turn) -> str:
+    if turn.client in YOURS:
+        return tr("{client} (with your lock)", client=turn.client)
+    return tr("{client} (with kazoo's lock)", client=turn.client)
+
+
+# -- trials ------------------------------------------------------------------------------------------------------------
 
 
 async def lonely_leader(faults: Faults) -> None:
@@ -130,6 +370,145 @@ def main(arguments: Sequence[str]) -> NoReturn:
             return asyncio.new_event_loop().run_until_complete(judged(Faults(ensemble), lock))
 
     judge_and_end(judge, ensemble.kill, ensemble.folder)
+
+
+# -- clients -----------------------------------------------------------------------------------------------------------
+# The clients of the live test, and what they have seen.
+#
+# Each server has a writer of its own, so that a server which is cut off is asked for writes, too. Four more clients use
+# any server, and take turns with one lock: two with the student's class and two with kazoo's.
+#
+# A client that is stopped for long may lose its session, and with it the lock, however right the servers are. So a turn
+# counts only if the client finds afterwards that it has still held the lock.
+
+WRITES, LOCK = "/writes", "/lock"
+REST = 0.1  # seconds between two writes of a client, to save processor time
+HOLD = 0.1  # seconds for which a client holds the lock
+YOURS, KAZOOS = ("c1", "c2"), ("k1", "k2")
+
+
+class Write(NamedTuple):
+    """An acknowledged write: its node, the server that answered, and the number of faults before the answer."""
+
+    name: str
+    sid: int
+    faults: int
+
+
+class Turn(NamedTuple):
+    """A client has held the lock between these two moments, after this number of faults."""
+
+    began: int
+    ended: int
+    client: str
+    faults: int
+
+
+class Clients:
+    """`faults` returns the number of faults so far. kazoo's clients run in threads that end with the process."""
+
+    def __init__(self, faults: Callable[[], int]) -> None:
+        self.writes: list[Write] = []
+        self.turns: list[Turn] = []
+        self.done: Counter[int | str] = Counter()  # writes by the number of their server, turns by their client
+        self.raised = ""  # what the student's lock has raised
+        self._faults = faults
+        self._moments = count()
+        self._tasks: list[asyncio.Task[None]] = []
+
+    def write_at(self, sid: int, address: str) -> None:
+        """Let a client create nodes through this server alone, from now on."""
+        self._repeat(address, lambda client: self._write(client, sid))
+
+    def contend(self, addresses: str, lock: type[Lock]) -> None:
+        """Let the four clients take turns, from now on."""
+        for name in KAZOOS:
+            self._repeat(addresses, lambda client, name=name: self._take_kazoos(client, name))  # type: ignore[misc]
+        self._tasks += [asyncio.create_task(self._contend(addresses, lock, name)) for name in YOURS]
+
+    def overlaps(self) -> Iterator[tuple[Turn, Turn]]:
+        """The turns that began before the one before them had ended."""
+        return ((one, other) for one, other in pairwise(sorted(self.turns)) if other.began < one.ended)
+
+    # -- kazoo ---------------------------------------------------------------------------------------------------------
+
+    def _repeat(self, addresses: str, job: Callable[[Any], None]) -> None:
+        def run() -> None:
+            while True:
+                with suppress(KazooException, KazooTimeoutError), session(addresses) as (client, _):
+                    job(client)
+
+        threading.Thread(target=run, daemon=True).start()
+
+    def _write(self, client: Any, sid: int) -> None:
+        """A write may fail, and is not tried again. But one that is acknowledged must stay."""
+        while True:
+            with suppress(KazooException):
+                name = f"s{sid}-{next(self._moments)}"
+                client.create(f"{WRITES}/{name}", makepath=True)
+                self.writes.append(Write(name, sid, self._faults()))
+                self.done[sid] += 1
+            time.sleep(REST)
+
+    def _take_kazoos(self, client: Any, name: str) -> None:
+        lock = client.Lock(LOCK, name)
+        while True:
+            with suppress(KazooException):
+                if lock.is_acquired or lock.acquire():
+                    began = next(self._moments)
+                    time.sleep(HOLD)
+                    turn = Turn(began, next(self._moments), name, self._faults())
+                    client.retry(client.sync, LOCK)
+                    if client.retry(client.exists, f"{LOCK}/{lock.node}"):
+                        self._count(turn)
+                    lock.release()
+            time.sleep(REST)
+
+    # -- the student's lock --------------------------------------------------------------------------------------------
+
+    async def _contend(self, addresses: str, lock: type[Lock], name: str) -> None:
+        while not self.raised:
+            with suppress(NoServer, SessionExpiredError):
+                async with connect(addresses, SESSION, patience=SESSION, name=name) as zk:
+                    await again(zk.ensure_path, LOCK)
+                    await self._take_yours(zk, lock, name)
+
+    async def _take_yours(self, zk: ZooKeeper, lock: type[Lock], name: str) -> None:
+        try:
+            while True:
+                async with lock(zk, LOCK):
+                    began = next(self._moments)
+                    await asyncio.sleep(HOLD)
+                    turn = Turn(began, next(self._moments), name, self._faults())
+                    await again(zk.sync, LOCK)  # it raises if the session has expired
+                    self._count(turn)
+        except SessionExpiredError:
+            raise
+        except (Exception, TimeLimit) as error:
+            self.raised = self.raised or _described(error)
+
+    def _count(self, turn: Turn) -> None:
+        self.turns.append(turn)
+        self.done[turn.client] += 1
+
+
+def _described(error: BaseException) -> str:
+    """What the student's lock has raised, and the last line of the student's own that ran."""
+    frames = [each for each in traceback.extract_tb(error.__traceback__) if not each.filename.startswith(OURS)]
+    what = f"{type(error).__name__}: {translated(str(error))}"
+    if not frames:
+        return tr("Your lock raised {error}", error=what)
+    facts = {"rule": frames[-1].name, "file": Path(frames[-1].filename).name, "line": frames[-1].lineno}
+    return tr("The rule {rule} of your lock ({file}, line {line}) raised {error}", error=what, **facts)
+
+
+async def names_at(address: str, path: str) -> list[str] | None:
+    """The children of a node at one server, after a sync. None if that server has not answered."""
+    with suppress(NoServer, ConnectionLoss, SessionExpiredError):
+        async with connect(address, SESSION, patience=SESSION / 4) as zk:
+            await zk.sync("/")
+            return list(await zk.get_children(path)) if await zk.exists(path) else []
+    return None
 
 
 if __name__ == "__main__":

@@ -9,18 +9,34 @@ while workers store their results.
 from __future__ import annotations
 
 import asyncio
+import json
+import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NoReturn
 
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.promises.recipes.workers.host import MASTER, WORKER
+from consensus_lab.grading.promises.recipes.workers.promises import (
+    COUNT,
+    MASTER,
+    RESULTS,
+    TASKS,
+    WORKER,
+    not_chosen,
+    not_final,
+    not_of_do,
+    process_of,
+    wrong_count,
+)
 from consensus_lab.grading.servers.aimed_faults import Failed, last_line_of
 from consensus_lab.grading.servers.trial_process import AT_MOST, SIZE, Outcome, begin_trial, judge_and_end, outcome_of
+from consensus_lab.grading.servers.workers import process
 from consensus_lab.grading.servers.workers.process import BEAT, create_nodes, hold_of
-from consensus_lab.grading.servers.workers.watch import Member, Watch
 from consensus_lab.language.sentences import tr
+from consensus_lab.net.platforms.processes import start_apart
+from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, SessionExpiredError, ZooKeeper
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.serve.server_process import ServerProcess
@@ -129,6 +145,150 @@ def main(file: str) -> NoReturn:
     trial = Trial(file, begin_trial())
     # It gives up before the grader does, so that it can still end its servers.
     judge_and_end(lambda: asyncio.run(asyncio.wait_for(trial.judged(), AT_MOST - 30)), trial.end, trial.folder)
+
+
+# -- watch -------------------------------------------------------------------------------------------------------------
+# Watches a student's real processes: reads their diaries and the tree, judges, and waits for conditions.
+#
+# A right program must pass on a very busy machine, where a session may expire at any time. So only those promises are
+# judged that do not depend on sessions. Patience is counted in looks, and a look counts only if the servers have
+# answered it and every process has had the processor and a server since the one before. Patience begins anew whenever a
+# task gets on or the grader's own connection is lost, because a new leader gives all sessions their whole timeout
+# again.
+
+PATIENCE = 300
+"""Looks. They take at least 30 seconds, which is more than three sessions."""
+
+
+class Member:
+    """One process of the student's program."""
+
+    def __init__(self, name: str, role: str, file: str, servers: str, folder: Path) -> None:
+        self.name, self.role = name, role
+        self.is_killed = False
+        self._diary, self._read = folder / f"{name}.diary", 0
+        self._diary.touch()
+        command = [sys.executable, "-m", process.__name__, file, role, servers, name, str(folder)]
+        unheard = subprocess.DEVNULL
+        self.process = start_apart(command, stdin=subprocess.PIPE, stdout=unheard, stderr=unheard)
+
+    def kill(self) -> None:
+        self.is_killed = True
+        self.process.kill()
+        self.process.wait()
+
+    def news(self) -> Iterator[list[str]]:
+        """The whole lines that its diary has got since the last call."""
+        with self._diary.open("rb") as diary:
+            diary.seek(self._read)
+            for line in (each for each in diary if each.endswith(b"\n")):
+                self._read += len(line)
+                yield json.loads(line)
+
+
+class Watch:
+    """What is known of the tasks. Every method that waits raises Failed."""
+
+    def __init__(self, zk: ZooKeeper, members: list[Member]) -> None:
+        self.zk, self.members = zk, members
+        self.tasks: list[str] = []
+        self.results: dict[str, bytes] = {}
+        self.count = 0
+        self.master: Member | None = None  # that has called `choose` last
+        self.begun: dict[str, Member] = {}  # by task
+        self._chosen: set[tuple[str, str]] = set()
+        self._finished: set[tuple[str, bytes]] = set()
+        self._heard: set[str] = set()  # the processes that have had a server since the last look that counted
+
+    async def submit(self, task: str) -> None:
+        """A repeated create could bring back a task that is done and deleted, so a receipt is created with it."""
+        self.tasks.append(task)
+        while True:
+            try:
+                await self.zk.transaction().create(f"/submitted-{task}").create(f"{TASKS}/{task}", b"job").commit()
+                return
+            except ConnectionLoss:
+                continue
+            except SessionExpiredError:
+                await self.zk.restart()
+
+    async def until(self, condition: Callable[[], bool]) -> None:
+        looks = 0
+        while True:
+            before = len(self.begun), len(self.results), self.count
+            is_answered = await self._look()
+            if is_answered and condition():
+                return
+            if not is_answered or before != (len(self.begun), len(self.results), self.count):
+                looks = 0
+            elif all(each.is_killed or each.name in self._heard for each in self.members):
+                looks += 1
+                self._heard.clear()
+            if looks > PATIENCE:
+                raise Failed(self._stalled())
+            await asyncio.sleep(process.BEAT)
+
+    def is_done(self) -> bool:
+        return self.count == len(self.results) == len(self.tasks)
+
+    def _stalled(self) -> str:
+        stalled = (
+            "DONE: all processes have a server, but nothing happens any more. Tasks without a result: {tasks}. /count "
+            "is {count}, and should reach {all}."
+        )
+        undone = ", ".join(task for task in self.tasks if task not in self.results) or "-"
+        return tr(stalled, tasks=undone, count=self.count, all=len(self.tasks))
+
+    async def _look(self) -> bool:
+        """Judge the tree and the diaries. False if the servers have not answered.
+
+        Each is read after what depends on it: the count, then the results, then the diaries. So what has caused a
+        thing is always seen with it.
+        """
+        try:
+            await self.zk.sync("/")
+            count, _ = await self.zk.get(COUNT)
+            names = await self.zk.get_children(RESULTS)
+            nodes = await asyncio.gather(*(self.zk.get(f"{RESULTS}/{name}") for name in names))
+        except ConnectionLoss:
+            return False
+        except SessionExpiredError:
+            await self.zk.restart()
+            return False
+        except NoNodeError as error:
+            raise Failed(tr("FINAL: the node {path} was deleted.", path=error)) from None
+        self._read_diaries()
+        results = {name: data for name, (data, _) in zip(names, nodes, strict=True)}
+        for task in (task for task, data in self.results.items() if results.get(task) != data):
+            raise Failed(not_final(task))
+        for task, data in (each for each in results.items() if each not in self._finished):
+            raise Failed(not_of_do(task, data))
+        if wrong := wrong_count(count, self.count, len(results)):
+            raise Failed(wrong)
+        self.results, self.count = results, int(count)
+        return True
+
+    def _read_diaries(self) -> None:
+        """Those of the workers first, because a task is chosen before it is begun."""
+        begun = []
+        for member in sorted(self.members, key=lambda member: member.role, reverse=True):
+            has_ended = not member.is_killed and member.process.poll() is not None
+            for kind, *words in member.news():
+                self._heard.add(member.name)
+                if kind == process.ENDED:
+                    raise Failed(f"{member.name}: {words[0]}")
+                if kind == process.CHOSE:
+                    self.master = member
+                    self._chosen.add((process_of(words[1]), words[0]))
+                elif kind == process.BEGAN:
+                    self.begun[words[0]] = member
+                    begun.append((member.name, words[0]))
+                elif kind == process.FINISHED:
+                    self._finished.add((words[0], words[1].encode()))
+            if has_ended:
+                raise ChildProcessError(f"{member.name} has ended with the code {member.process.returncode}")
+        for worker, task in (each for each in begun if each not in self._chosen):
+            raise Failed(not_chosen(worker, task))
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from typing import Any
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.packs import MODULE
-from consensus_lab.grading.warm_process import warm_up
+from consensus_lab.grading.runner.warm_process import warm_up
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated

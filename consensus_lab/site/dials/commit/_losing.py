@@ -11,7 +11,7 @@ from consensus_lab.protocols.commitment import Commit, agreement
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.site.dials import Shown
-from consensus_lab.site.errors import BuildFailed
+from consensus_lab.site.sources import BuildFailed
 
 CRASH, CUT = "crash coordinator", "partition coordinator | p1 p2"
 RECEIVERS = ("p1", "p2", "coordinator") * 3  # who gets its messages at each moment, phase after phase

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import Board, Bytes, Field
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Bytes, Field
 from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._packets import create, fields
@@ -11,8 +11,7 @@ from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.txn_log_format import HEADER, entry
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.wire.jute import InputArchive
-from consensus_lab.zookeeper.wire.records import TxnHeader
-from consensus_lab.zookeeper.wire.records.persistence import FileHeader
+from consensus_lab.zookeeper.wire.records import FileHeader, TxnHeader
 
 
 def _entry(body: bytes) -> tuple[Field, ...]:

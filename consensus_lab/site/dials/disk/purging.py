@@ -7,8 +7,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials.disk.pull_the_plug import files_of
 from consensus_lab.zookeeper.core.data_tree import DataTree

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, tone_number
 from consensus_lab.site.browser.in_memory import InMemory
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._packets import create

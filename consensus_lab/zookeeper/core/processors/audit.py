@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, Protocol
 
-from consensus_lab.zookeeper.core.acl import Ids, Providers, user_of
+from consensus_lab.zookeeper.core.acl import Ids, Providers, rights_text, user_of
 from consensus_lab.zookeeper.core.acl_cache import AccessList
-from consensus_lab.zookeeper.core.acl_text import rights_text
 from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.wire.opcodes import MODES, CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import CloseSessionTxn, ErrorTxn

@@ -19,14 +19,13 @@ from zlib import crc32
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, OPEN_ID
 from consensus_lab.zookeeper.core.change_record import ChangeRecord
 from consensus_lab.zookeeper.core.connection import HEADER_SIZE, Connection
-from consensus_lab.zookeeper.core.data_node import STAT, DataNode
-from consensus_lab.zookeeper.core.digest import VERSION
+from consensus_lab.zookeeper.core.data_node import STAT, VERSION, DataNode
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
 from consensus_lab.zookeeper.core.processors.prep import FirstProcessor
 from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.txns import OPEN_LIST
-from consensus_lab.zookeeper.wire.layouts import Layouts
+from consensus_lab.zookeeper.wire.jute import Layouts
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.paths import PROC, ROOT, is_plain_name

@@ -13,10 +13,8 @@ from consensus_lab.zookeeper.core.acl_cache import AccessList
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.change_record import ChangeRecord
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
-from consensus_lab.zookeeper.core.data_node import DataNode
-from consensus_lab.zookeeper.core.ephemeral_type import CONTAINER_OWNER, EphemeralType, ttl_owner, type_of
-from consensus_lab.zookeeper.core.large_requests import fitting, limit_growth
-from consensus_lab.zookeeper.core.requests import Request
+from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER, DataNode, EphemeralType, ttl_owner, type_of
+from consensus_lab.zookeeper.core.requests import Request, fitting, limit_growth
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.txns import Part

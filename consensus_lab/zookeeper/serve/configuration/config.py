@@ -14,10 +14,20 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import Property, flags, read_properties
-from consensus_lab.zookeeper.serve.configuration.settings import DEFAULTS, KINDS, READ_FROM_ZOO_CFG, Settings
-from consensus_lab.zookeeper.serve.configuration.value_kinds import DEFAULT, FLAG, PORT_OR_NONE, Kind, choice, number
+from consensus_lab.zookeeper.serve.configuration.settings import (
+    DEFAULT,
+    DEFAULTS,
+    FLAG,
+    KINDS,
+    PORT_OR_NONE,
+    READ_FROM_ZOO_CFG,
+    Kind,
+    Settings,
+    choice,
+    number,
+)
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.config import EnsembleConfig
@@ -91,9 +101,8 @@ class Config:
 def read_config(path: Path, jvmflags: str = "") -> Config:
     """Read the configuration in this file. Raises BadInput with file, line and allowed values if one is invalid."""
     # A server for tests has no file, and is ready sooner without the modules of an ensemble.
-    from consensus_lab.zookeeper.serve.ensemble.config import read_ensemble
+    from consensus_lab.zookeeper.serve.ensemble.config import read_ensemble, with_dynamic, with_own_client_address
     from consensus_lab.zookeeper.serve.ensemble.config_files import read_proposed
-    from consensus_lab.zookeeper.serve.ensemble.server_lines import with_dynamic, with_own_client_address
 
     given = read_properties(path)
     config = understand(given, flags(jvmflags))

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.core.acl import (
     DigestProvider,
     EnsembleProvider,
@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.core.acl import (
 )
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.serve.configuration.config import Config
-from consensus_lab.zookeeper.serve.configuration.value_kinds import words
+from consensus_lab.zookeeper.serve.configuration.settings import words
 
 PREFIX = "zookeeper.authProvider."
 SUPER_USER = "zookeeper.superUser"

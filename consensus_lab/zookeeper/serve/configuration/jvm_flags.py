@@ -13,7 +13,7 @@ import shlex
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import text_of
 
 FILES = ("zookeeper-env.sh", "java.env")

@@ -14,6 +14,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from functools import partial
+from random import sample
 from typing import Any
 
 from consensus_lab.kernel import Address
@@ -22,26 +23,18 @@ from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.protocols.zab.messages import NEWLEADER, UPTODATE, Closed, Connect, Connected
 from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Configuration, Proposed
-from consensus_lab.zookeeper.quorum.errors import PeerError
 from consensus_lab.zookeeper.quorum.membership import Member
-from consensus_lab.zookeeper.quorum.messages import Refused
+from consensus_lab.zookeeper.quorum.messages import PeerError, Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
-from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, written
-from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
-from consensus_lab.zookeeper.serve.ensemble.election_port import ElectionPort, sid_of
+from consensus_lab.zookeeper.serve.ensemble.election_port import EarlyVotes, ElectionPort, sid_of
 from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
 from consensus_lab.zookeeper.serve.ensemble.known import Known
 from consensus_lab.zookeeper.serve.ensemble.links import Links
-from consensus_lab.zookeeper.serve.ensemble.listening import Listening
-from consensus_lab.zookeeper.serve.ensemble.masters import Masters
 from consensus_lab.zookeeper.serve.ensemble.measures import SYNCS
-from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
-from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
-from consensus_lab.zookeeper.serve.ensemble.network.roles import Roles
-from consensus_lab.zookeeper.serve.ensemble.network.search import Search
-from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection
-from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable
+from consensus_lab.zookeeper.serve.ensemble.network import Entrance, Listener, Listening, Unreachable, written
+from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection, Readable
+from consensus_lab.zookeeper.serve.ensemble.role_log import Roles, Search
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import DiskError
 
@@ -371,3 +364,44 @@ class QuorumBus:
                 return
             await asyncio.sleep(CALL_AGAIN)
         self.deliver(leader, Refused(number))
+
+
+# -- masters -----------------------------------------------------------------------------------------------------------
+# Chooses the server that a learner connects to.
+#
+# This is the leader, or for an observer any follower if observerMasterPort is set. (Apache:
+# QuorumPeer.findLearnerMaster.)
+
+
+class Masters:
+    """Knows where a learner can connect. All servers have the same `port` for observers."""
+
+    def __init__(self, known: Known, sid: int, port: int) -> None:
+        self.port = port
+        self._known, self._sid = known, sid
+        self.chosen = -1  # the server that this one tried to follow last
+        self._next: list[int] = []  # voters to try next, in random order, so that observers are spread evenly
+
+    @property
+    def _observes(self) -> bool:
+        own = self._known.active.members.get(self._sid)
+        return self.port > 0 and own is not None and own.observer
+
+    @property
+    def listens(self) -> bool:
+        """Whether observers may connect to this server."""
+        return self.port > 0 and not self._observes
+
+    def describe(self, leader: int) -> str:
+        """Return what the log calls the server that this one tried to follow last."""
+        return f"{'the leader' if self.chosen == leader else 'the observer master'}, server {self.chosen},"
+
+    def places_of(self, leader: int) -> list[tuple[str, int]]:
+        """Return the addresses to try next."""
+        self.chosen = leader
+        if not self._observes:
+            return [(place.host, place.quorum_port) for place in self._known.places(leader)]
+        voters = [sid for sid in self._known.active.voters if sid != leader]
+        self._next = [sid for sid in self._next if sid in voters] or sample(voters, len(voters)) or [leader]
+        self.chosen = self._next.pop()
+        return [(place.host, self.port) for place in self._known.places(self.chosen)]

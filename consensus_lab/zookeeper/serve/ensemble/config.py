@@ -7,17 +7,90 @@ lines may be in a separate file, which ``dynamicConfigFile`` names. (Apache: Quo
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+import socket
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from consensus_lab.kernel.bad_input import BadInput, cited
-from consensus_lab.zookeeper.core.ephemeral_type import MAX_EXTENDED_SERVER_ID
+from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.zookeeper.core.data_node import MAX_EXTENDED_SERVER_ID
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership
-from consensus_lab.zookeeper.serve.configuration.properties import Property, text_of
-from consensus_lab.zookeeper.serve.configuration.value_kinds import FLAG, PORT_OR_NONE, Kind, number
-from consensus_lab.zookeeper.serve.ensemble.protection import UNPROTECTED, Protection, read_protection
+from consensus_lab.zookeeper.serve.configuration.properties import Property, read_properties, text_of
+from consensus_lab.zookeeper.serve.configuration.settings import (
+    FLAG,
+    PORT_OR_NONE,
+    Kind,
+    Settings,
+    folder,
+    listening_host,
+    number,
+)
+
+# -- protection --------------------------------------------------------------------------------------------------------
+# How the servers of an ensemble authenticate each other: with certificates (TLS), passwords (SASL), both, or neither.
+#
+# (Apache: QuorumPeerConfig.java.)
+
+SASL = "quorum.auth.enableSasl"
+OF_CALLERS, OF_ITSELF = "quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl"
+
+
+@dataclass(frozen=True)
+class Protection:
+    """The security settings for connections between servers."""
+
+    tls: bool = False  # connect with TLS, and refuse connections without it
+    both: bool = False  # accept connections with and without TLS
+    reload: bool = False  # use certificates that are replaced while the server runs
+    sasl: bool = False
+    demand_sasl: bool = False  # refuse callers that do not authenticate with a password
+    prove_sasl: bool = False  # authenticate to other servers with a password
+    server_section: str = "QuorumServer"  # section of the jaas file with the users that may connect
+    learner_section: str = "QuorumLearner"  # ... and with the user of this server
+
+    @property
+    def accepts_tls(self) -> bool:
+        return self.tls or self.both
+
+    @property
+    def sasl_round(self) -> str:
+        """Which of the three rounds of a change to SASL these settings belong to, if `sasl` is on."""
+        if self.demand_sasl:
+            return "round 3 of 3: this server checks passwords, offers its own, and refuses members without one"
+        if self.prove_sasl:
+            return "round 2 of 3: this server checks passwords and offers its own, but lets members in without one"
+        return "round 1 of 3: this server checks passwords, but offers none, and lets members in without one"
+
+
+UNPROTECTED = Protection()
+
+
+def read_protection(given: Mapping[str, Property], on: Callable[[str], bool]) -> Protection:
+    """Read the settings. `on` returns whether a flag is true. Raises BadInput if settings contradict each other."""
+    for key, needed in ((OF_CALLERS, SASL), (OF_ITSELF, SASL), (OF_CALLERS, OF_ITSELF)):
+        if on(key) and not on(needed):
+            raise BadInput(f"{given[key].where}: {key} is true, and also needs {needed}=true")
+    sections = {
+        name: given[key].value
+        for name, key in (
+            ("server_section", "quorum.auth.server.saslLoginContext"),
+            ("learner_section", "quorum.auth.learner.saslLoginContext"),
+        )
+        if key in given
+    }
+    return Protection(
+        tls=on("sslQuorum"),
+        both=on("portUnification"),
+        reload=on("sslQuorumReloadCertFiles"),
+        sasl=on(SASL),
+        demand_sasl=on(OF_CALLERS),
+        prove_sasl=on(OF_ITSELF),
+        **sections,
+    )
+
+
+# -- config ------------------------------------------------------------------------------------------------------------
 
 LIMIT = number(1)
 SERVER = re.compile(r"server\.[0-9]+")
@@ -156,3 +229,104 @@ def remarks_on_role(given: Mapping[str, Property], me: Member) -> Iterator[str]:
     if item is not None and (item.value.strip().lower() == "observer") != me.observer:
         role = "an observer" if me.observer else "a participant"
         yield f"{item.where}: peerType is {cited(item.value)}, but server.{me.sid} is {role}, and that line counts"
+
+
+# -- server lines ------------------------------------------------------------------------------------------------------
+# Finds the lines ``server.N`` in zoo.cfg, or in the file that ``dynamicConfigFile`` names.
+#
+# The line of this server may contain its address for clients, after a semicolon. (Apache: QuorumPeerConfig.java,
+# setupClientPort.)
+
+ABOUT_SERVERS = re.compile(r"(server|group|weight)\.|version$")
+WITHOUT_DOT = re.compile(r"(group|weight)(?!\.)")
+NUMBERED = re.compile(r"server\.\+?[0-9]+")
+VERSION = re.compile(r"\.([0-9a-fA-F]{1,16})$")
+
+
+def with_dynamic(given: Iterable[Property]) -> dict[str, Property]:
+    """The keys of a configuration, with those of its dynamic configuration file, which lists the servers.
+
+    The version of that list stands at the end of the file's name, as in zoo.cfg.dynamic.100000000. Raises BadInput.
+    """
+    values = {item.key: item for item in given}
+    for item in values.values():
+        if WITHOUT_DOT.match(item.key):
+            raise BadInput(f"{item.where}: {item.key} has no dot and number, as in group.1=1:2:3 and weight.1=2")
+    dynamic = values.get("dynamicConfigFile")
+    if dynamic is None:
+        return values
+    for item in values.values():
+        if item.key.partition(".")[0] in ("server", "group", "weight"):
+            raise BadInput(f"{item.where}: {item.key} belongs into the file that dynamicConfigFile names")
+    version = VERSION.search(dynamic.value)
+    if version is not None:
+        values["version"] = replace(dynamic, key="version", value=version[1])
+    return values | {item.key: item for item in read_dynamic(dynamic)}
+
+
+def read_dynamic(dynamic: Property) -> list[Property]:
+    """Read the dynamic configuration file. Raises BadInput, also if it has other keys than those about servers."""
+    try:
+        found = read_properties(folder(dynamic.value))
+    except BadInput as error:
+        raise BadInput(f"{dynamic.where}: {dynamic.key} names {error}") from error
+    except ValueError:
+        raise BadInput(f"{dynamic.where}: {dynamic.key} is empty; it names a file") from None
+    for item in found:
+        if not ABOUT_SERVERS.match(item.key):
+            raise BadInput(f"{item.where}: {item.key} belongs into zoo.cfg; this file may only list the servers")
+    return found
+
+
+def with_own_client_address(settings: Settings, given: Iterable[Property], ensemble: EnsembleConfig | None) -> Settings:
+    """The settings with the address for clients from this server's line, unless clientPort says it already.
+
+    In an ensemble the line counts, because it is what the other servers know. The two must then agree. Raises BadInput.
+    """
+    values = with_dynamic(given)
+    found = own_line(values, ensemble)
+    if found is None or found[1].client is None:
+        return settings
+    item, (host, port) = found[0], found[1].client
+    address = listening_host(host)
+    if settings.client_port is not None or settings.client_port_address is not None:
+        if ensemble is None:
+            return settings
+        configured = listening_host(settings.client_port_address)
+        if port != settings.client_port or not (configured is None or same_host(configured, address)):
+            where = f"{values['clientPort'].where}: " if "clientPort" in values else ""
+            raise BadInput(f"{where}clients are sent elsewhere by {item.key}={item.value}")
+    return replace(settings, client_port=port, client_port_address=address)
+
+
+def own_line(values: Mapping[str, Property], ensemble: EnsembleConfig | None) -> tuple[Property, Member] | None:
+    """This server's line. A standalone server may have the only one, or none. Raises BadInput."""
+    lines = [item for item in values.values() if item.key.startswith("server.")]
+    for item in lines:
+        if not NUMBERED.fullmatch(item.key):
+            raise BadInput(f"{item.where}: {item.key} has no number; write it after the dot, as in server.1")
+    by_number = {int(item.key.partition(".")[2]): item for item in lines}
+    if ensemble is not None:
+        return by_number[ensemble.sid], ensemble.me
+    for sid, item in by_number.items():
+        try:
+            member = read_member(sid, ";".join(item.value.split(";")[:2]))  # a third part would be the secure port
+        except BadInput as error:
+            raise BadInput(f"{item.where}: {error}") from None
+        if member.observer:
+            raise BadInput(f"{item.where}: server.{sid} is an observer, and there is no other server to follow")
+        return item, member
+    return None
+
+
+def same_host(one: str, other: str | None) -> bool:
+    """Return whether two host names or addresses are equal, or mean the same address."""
+    return other is not None and (one == other or bool(addresses(one) & addresses(other)))
+
+
+def addresses(host: str) -> set[str]:
+    """The addresses of a host. Returns none if the name is unknown."""
+    try:
+        return {str(found[4][0]) for found in socket.getaddrinfo(host, None)}
+    except OSError:
+        return set()

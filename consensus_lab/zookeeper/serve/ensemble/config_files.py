@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.disk import fsync, rename
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import (

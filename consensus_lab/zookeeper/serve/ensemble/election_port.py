@@ -18,9 +18,9 @@ from functools import partial
 from typing import Any
 
 from consensus_lab.kernel import Address
-from consensus_lab.protocols.election.messages import Notification, address_of
-from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.protocols.election.messages import Notification, State, address_of
 from consensus_lab.zookeeper.quorum.membership import Member
+from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.quorum.notifications import (
     GREETING,
     Greeting,
@@ -32,13 +32,17 @@ from consensus_lab.zookeeper.quorum.notifications import (
     greeting_length,
     notification_length,
 )
-from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
-from consensus_lab.zookeeper.serve.ensemble.calling import Destination, Unreachable, written
+from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.ensemble.known import Known
 from consensus_lab.zookeeper.serve.ensemble.links import PROVE_WITHIN, Links
-from consensus_lab.zookeeper.serve.ensemble.listening import Listening
-from consensus_lab.zookeeper.serve.ensemble.network.callers import Listener
-from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
+from consensus_lab.zookeeper.serve.ensemble.network import (
+    Destination,
+    Entrance,
+    Listener,
+    Listening,
+    Unreachable,
+    written,
+)
 
 MOST_GUESTS = 32  # that are connected or being called; a new one takes the place of the oldest
 MOST_ADDRESSES = 4  # of a greeting are called
@@ -304,3 +308,52 @@ def notice_loss(transport: asyncio.Transport, *, keep_alive: bool) -> None:
 def sid_of(address: Address) -> int:
     """Return the number of a server from its address: 3 for n3."""
     return int(address[1:])
+
+
+# -- early votes -------------------------------------------------------------------------------------------------------
+# Holds back, for a moment, the votes that a follower gets from servers that look for a leader.
+#
+# When a leader ends, its followers notice it some milliseconds apart. A follower that has not noticed it yet would
+# answer the first vote with the name of the old leader, and forget that vote. The other server repeats it only after
+# 0.4 s, and the election takes so much longer. So the follower hears the vote when it looks for a leader, too.
+#
+# The configuration in a vote waits with it. A follower ignores that, and would then count the vote with an outdated
+# one.
+
+MOMENT = 0.03  # seconds
+
+
+class EarlyVotes:
+    """Passes votes to `deliver`, in their order. `follows` returns whether this server is a follower now."""
+
+    def __init__(
+        self,
+        follows: Callable[[], bool],
+        deliver: Callable[[Address, ReceivedVote], None],
+        call_later: Callable[[float, Callable[[], None]], object],
+    ) -> None:
+        self._follows = follows
+        self._deliver = deliver
+        self._call_later = call_later
+        self._held: list[tuple[Address, ReceivedVote]] = []
+
+    def hear(self, sender: Address, vote: ReceivedVote) -> None:
+        """Pass on a vote, now or in a moment."""
+        if self._held:
+            self._held.append((sender, vote))
+        elif vote.notification.state is State.LOOKING and self._follows():
+            self._held.append((sender, vote))
+            self._call_later(MOMENT, self.release)
+        else:
+            self._deliver(sender, vote)
+
+    def look(self) -> None:
+        """Pass on the votes at once if this server has lost its leader."""
+        if self._held and not self._follows():
+            self.release()
+
+    def release(self) -> None:
+        """Pass on the votes."""
+        held, self._held = self._held, []
+        for sender, vote in held:
+            self._deliver(sender, vote)

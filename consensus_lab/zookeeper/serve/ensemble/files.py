@@ -20,7 +20,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.kernel.bad_input import cited
+from consensus_lab.language.bad_input import cited
 from consensus_lab.net.platforms.disk import delete
 from consensus_lab.protocols.zab.messages import (
     AcceptedEpoch,
@@ -36,8 +36,7 @@ from consensus_lab.protocols.zab.reconfiguration.configuration import Activated,
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
-from consensus_lab.zookeeper.core.snapshot import SnapshotError
-from consensus_lab.zookeeper.core.snapshot_loading import load
+from consensus_lab.zookeeper.core.snapshot import SnapshotError, load
 from consensus_lab.zookeeper.core.txn_log_format import Entry, LogError
 from consensus_lab.zookeeper.quorum.batches import txn_of
 from consensus_lab.zookeeper.quorum.membership import Membership

@@ -24,7 +24,7 @@ from consensus_lab.net.clock import Ring
 from consensus_lab.net.events import Event, Noted
 from consensus_lab.net.host import Host
 from consensus_lab.zookeeper.quorum.batches import Prepared
-from consensus_lab.zookeeper.quorum.pacing import DiskStalled
+from consensus_lab.zookeeper.quorum.messages import DiskStalled
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.errors import ServeError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, Place, read_text
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 

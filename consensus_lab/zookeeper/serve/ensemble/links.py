@@ -9,30 +9,36 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
-from collections.abc import Awaitable, Callable, Iterable
+import struct
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
+from enum import IntEnum
 from functools import partial
+from secrets import token_hex
+from typing import Any
 
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.serve.complaints import Complaints
+from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.serve.configuration.config import Config
-from consensus_lab.zookeeper.serve.ensemble.authentication import Check, Login, exchange
-from consensus_lab.zookeeper.serve.ensemble.calling import (
+from consensus_lab.zookeeper.serve.ensemble.config import SASL, Protection
+from consensus_lab.zookeeper.serve.ensemble.network import (
+    Callers,
     Destination,
+    Entrance,
+    Listener,
+    Resolver,
     Unreachable,
     first_to_answer,
+    is_address,
+    plain_address,
     reason_for,
     written,
 )
-from consensus_lab.zookeeper.serve.ensemble.identity import examine
-from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers, Listener
-from consensus_lab.zookeeper.serve.ensemble.network.entrance import Entrance
-from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, plain_address
-from consensus_lab.zookeeper.serve.ensemble.protection import SASL, Protection
-from consensus_lab.zookeeper.serve.errors import StoreError
-from consensus_lab.zookeeper.serve.security.jaas import read_login, read_users
+from consensus_lab.zookeeper.serve.errors import Complaints, StoreError
 from consensus_lab.zookeeper.serve.security.port_unification import HANDSHAKE, peek
+from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, read_login, read_users
 from consensus_lab.zookeeper.serve.security.tls import NewestContext, accepting_context, new_context, with_servers
+from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
 
 PROVE_WITHIN = 10.0  # seconds for the certificate and the passwords
 OFFER_WITHIN = 1.0  # seconds in which a caller on the election port begins a proof that is not demanded
@@ -162,3 +168,200 @@ def for_the_loop(connected: socket.socket) -> socket.socket:
     taken = socket.socket(connected.family, connected.type, fileno=connected.detach())
     taken.setblocking(False)
     return taken
+
+
+# -- authentication ----------------------------------------------------------------------------------------------------
+# Checks the passwords of servers that connect to each other, with SASL DIGEST-MD5.
+#
+# The exchange has a packet format of its own and comes before all other data. This module uses no sockets: `take`
+# accepts the bytes that have arrived and returns the bytes to send. Bytes behind the last packet stay in `rest`.
+# (Apache: quorum/auth/SaslQuorumAuthServer.java, SaslQuorumAuthLearner.java.)
+
+MAGIC = -0xA0DBCAFECAFE1234 & 0xFFFFFFFFFFFFFFFF
+HEAD = struct.Struct(">Qii")  # magic number, status, length of the token
+SERVICE, REALM = "zookeeper-quorum", "zk-quorum-sasl-md5"
+LONGEST = 64 * 1024  # the maximum size of a token in bytes, far more than real tokens have
+
+
+class Status(IntEnum):
+    """The status in a packet of the exchange."""
+
+    IN_PROGRESS = 0
+    SUCCESS = 1
+    ERROR = -1
+
+
+class Proof(ABC):
+    """One side of an exchange. `done` becomes True when other data may follow."""
+
+    is_optional = False
+    hung_up = "it hung up while passwords were checked; see its log"
+
+    def __init__(self) -> None:
+        self.done = False
+        self.rest = b""
+
+    def begin(self) -> bytes:
+        """Return the first bytes to send."""
+        return b""
+
+    def take(self, data: bytes) -> bytes:
+        """Process received bytes, and return the reply. Raises PeerError if the other server fails to authenticate."""
+        self.rest += data
+        reply = b""
+        while not self.done and (token := self._next_token()) is not None:
+            reply += self.answer(*token)
+        return reply
+
+    @abstractmethod
+    def answer(self, status: int, token: bytes) -> bytes:
+        """Process one packet, and return the reply."""
+
+    def _next_token(self) -> tuple[int, bytes] | None:
+        """Return the status and token of the next packet, or None if it is incomplete."""
+        if len(self.rest) < HEAD.size:
+            return None
+        magic, status, length = HEAD.unpack_from(self.rest)
+        if magic != MAGIC or length > LONGEST:
+            raise PeerError("it sends something else than a proof of its password")
+        end = HEAD.size + max(length, 0)
+        if len(self.rest) < end:
+            return None
+        token, self.rest = self.rest[HEAD.size : end], self.rest[end:]
+        return status, token
+
+
+class Login(Proof):
+    """The side of the server that opens the connection."""
+
+    def __init__(self, user: str, password: str) -> None:
+        super().__init__()
+        self._client = DigestMd5Client(user, password, SERVICE, REALM, token_hex(30))
+
+    def begin(self) -> bytes:
+        return packet(Status.IN_PROGRESS, b"")
+
+    def answer(self, status: int, token: bytes) -> bytes:
+        if status not in (Status.IN_PROGRESS, Status.SUCCESS):
+            raise PeerError("it does not accept this server's user and password")
+        try:
+            reply = self._client.evaluate(token)
+        except SaslError as error:
+            raise PeerError(str(error)) from error
+        self.done = self._client.complete
+        return b"" if self.done else packet(Status.IN_PROGRESS, reply)
+
+
+class Check(Proof):
+    """The side of the server that accepts the connection. Unless `demanded`, a password is optional."""
+
+    hung_up = "it hung up without proving its password; does it have quorum.auth.learnerRequireSasl=true?"
+
+    def __init__(self, users: Mapping[str, str], *, demanded: bool) -> None:
+        super().__init__()
+        self._server = DigestMd5(users, REALM)
+        self.is_optional = not demanded
+
+    def take(self, data: bytes) -> bytes:
+        begins = self.rest + data
+        if self.is_optional and len(begins) >= 8 and int.from_bytes(begins[:8], "big") != MAGIC:
+            self.done, self.rest = True, begins
+            return b""
+        return super().take(data)
+
+    def answer(self, status: int, token: bytes) -> bytes:
+        try:
+            reply = self._server.evaluate(token)
+        except SaslError as error:
+            if not self.is_optional:
+                raise Refusal(str(error)) from error
+            self.done = True
+            return packet(Status.ERROR, b"")
+        self.done = self._server.authorization_id is not None
+        return packet(Status.SUCCESS if self.done else Status.IN_PROGRESS, reply)
+
+
+class Refusal(PeerError):
+    """Authentication has failed. The other server receives `last_words` before the connection is closed."""
+
+    last_words = HEAD.pack(MAGIC, Status.ERROR, 0)
+
+
+def packet(status: Status, token: bytes) -> bytes:
+    return HEAD.pack(MAGIC, status, len(token)) + token
+
+
+async def exchange(proof: Proof, read: Callable[[], Awaitable[bytes]], write: Callable[[bytes], None]) -> bytes:
+    """Run one side of an exchange. Return the bytes behind it. Raises PeerError.
+
+    If the other server hangs up, the exchange has failed, unless its proof is optional.
+    """
+    write(proof.begin())
+    while not proof.done:
+        data = await read()
+        if not data:
+            if proof.is_optional:
+                return b""
+            raise PeerError(proof.hung_up)
+        try:
+            write(proof.take(data))
+        except Refusal as refusal:
+            write(refusal.last_words)
+            raise
+    return proof.rest
+
+
+# -- identity ----------------------------------------------------------------------------------------------------------
+# Checks that the certificate of another server belongs to the host at the other end of the connection.
+#
+# Both ends check this. The certificate must name the address or the host name in ``server.N``. A caller's host name is
+# not known, so the name that reverse DNS has for its address counts instead. Whoever owns an address can give it any
+# name, so that name must also lead back to the address. (Apache: ZKTrustManager.java, ZKHostnameVerifier.java.)
+
+
+def names_in(certificate: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Return the kind and text of each name in a certificate. The last common name counts only without other names."""
+    named = [(kind, name) for kind, name in certificate.get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
+    common = [name for part in certificate.get("subject", ()) for kind, name in part if kind == "commonName"]
+    return named or [("IP Address" if is_address(name) else "DNS", name) for name in common[-1:]]
+
+
+def belongs_to(certificate: Mapping[str, Any], host: str) -> bool:
+    """Return whether a certificate names this address or host."""
+    named = names_in(certificate)
+    if is_address(host):
+        addresses = [plain_address(name) for kind, name in named if kind == "IP Address" and is_address(name)]
+        return plain_address(host) in addresses
+    return any(matches(name, host) for kind, name in named if kind == "DNS")
+
+
+def matches(name: str, host: str) -> bool:
+    """Return whether a name in a certificate matches a host. Its first part may be ``*``."""
+    name, host = name.lower().rstrip("."), host.lower().rstrip(".")
+    first, _, domain = name.partition(".")
+    return name == host or (first == "*" and "." in domain and host.partition(".")[2] == domain)
+
+
+async def examine(
+    certificate: Mapping[str, Any], address: str, host: str, resolver: Resolver | None, setting: str
+) -> None:
+    """Check a certificate against the address that shows it, and the host that was called there. Raises PeerError.
+
+    For a caller, `host` is its address. Reverse DNS is asked only if no name is known, and only with a `resolver`.
+    """
+    if belongs_to(certificate, address) or belongs_to(certificate, host):
+        return
+    remark = ""
+    if resolver is not None and is_address(host):
+        try:
+            name = await resolver.name(address)
+            if not belongs_to(certificate, name):
+                remark = f", whose name is {name}"
+            elif address in map(plain_address, await resolver.addresses(name)):
+                return
+            else:
+                remark = f", whose name {name} does not lead back to it"
+        except OSError as error:
+            remark = f", whose name cannot be confirmed ({reason_for(error)})"
+    names = ", ".join(repr(name) for _, name in names_in(certificate)[:5]) or "no host"
+    raise PeerError(f"its certificate is for {names}, and not for {host}{remark}; {setting}=false accepts it")

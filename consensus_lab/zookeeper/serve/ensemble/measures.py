@@ -21,9 +21,9 @@ from consensus_lab.zookeeper.quorum.membership import Member, bracketed
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.ensemble.known import Known
-from consensus_lab.zookeeper.serve.monitoring.ensemble_facts import EnsembleFacts, Facts
 from consensus_lab.zookeeper.serve.monitoring.java_text import socket_address
 from consensus_lab.zookeeper.serve.monitoring.metrics import Counter, Metrics
+from consensus_lab.zookeeper.serve.monitoring.statistics import EnsembleFacts, Facts
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus

@@ -7,11 +7,15 @@ a leader sends a tree, or the other server reads too slowly, later packets wait 
 from __future__ import annotations
 
 import asyncio
+import errno
 import logging
+import shutil
 import time
-from collections.abc import AsyncGenerator, Callable
-from contextlib import aclosing
-from typing import TYPE_CHECKING, Any, cast
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from contextlib import aclosing, asynccontextmanager, suppress
+from pathlib import Path
+from tempfile import SpooledTemporaryFile, gettempdir
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.election.messages import address_of
@@ -35,19 +39,18 @@ from consensus_lab.protocols.zab.messages import (
     UPTODATE,
     Connect,
     Connected,
+    Txn,
+    Zxid,
 )
 from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.quorum.messages import Requests, StillComing
+from consensus_lab.zookeeper.quorum.messages import PeerError, Requests, StillComing, WriteSoFar
 from consensus_lab.zookeeper.quorum.notifications import refuse_greeting
 from consensus_lab.zookeeper.quorum.observer_master import OfObserver
-from consensus_lab.zookeeper.quorum.pacing import WriteSoFar
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble.backlog import Backlog, in_pieces
-from consensus_lab.zookeeper.serve.ensemble.read_ahead import Readable, read_ahead
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
+from consensus_lab.zookeeper.serve.errors import DamagedError
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
@@ -381,3 +384,116 @@ class Connection(asyncio.Protocol):
         self.write()
         if self.transport is not None:
             self.transport.close()
+
+
+# -- backlog -----------------------------------------------------------------------------------------------------------
+# The packets that wait for a learner that reads slowly, or that is still being sent a tree.
+#
+# A leader commits as fast as its quickest followers write, so a slow one may fall behind by hundreds of megabytes
+# before its time is over. Apache's leader keeps them in memory. To drop the learner would save that, but then a large
+# tree could never be sent while clients write much. So all but the first megabytes wait in a file that has no name, and
+# that is gone when it is closed or the server is killed.
+#
+# An observer that is always too slow, but answers each ping when it gets to it, is never dropped for silence. Its file
+# would fill the disk, and a leader that cannot write its log or its snapshots stops. So the file has a limit.
+
+IN_MEMORY = 8 * 1024 * 1024  # bytes; more wait in a file
+PIECE = 256 * 1024  # bytes that are sent at a time
+AT_ONCE = 500  # transactions that a learner lacks and that are written in one turn of the event loop
+
+
+async def in_pieces(txns: Sequence[Txn]) -> AsyncGenerator[bytes]:
+    """Yield the packets of committed transactions. The event loop turns between the pieces."""
+    start = size = 0
+    for end, txn in enumerate(txns, 1):
+        size += len(txn.body)
+        if end in (start + AT_ONCE, len(txns)) or size >= PIECE:
+            yield encode_packet(Missed(tuple(txns[start:end])))
+            start, size = end, 0
+            await asyncio.sleep(0)
+
+
+class Backlog:
+    """Bytes that wait in order. A file for them is made in `folder`: the system's own may be in memory."""
+
+    def __init__(self, folder: Path | None) -> None:
+        self._folder = str(folder or gettempdir())
+        self._file: SpooledTemporaryFile[bytes] | None = None
+
+    def __bool__(self) -> bool:
+        """Whether bytes were added since `pieces` has begun."""
+        return self._file is not None
+
+    def add(self, packets: list[bytes]) -> None:
+        """Keep these packets behind all others. Raises OSError, also if the file outgrows the disk's free space."""
+        if self._file is None:
+            self._file = SpooledTemporaryFile(IN_MEMORY, dir=self._folder)  # noqa: SIM115
+        before = self._file.tell()
+        for packet in packets:
+            self._file.write(packet)
+        size = self._file.tell()
+        if size // IN_MEMORY > before // IN_MEMORY and size >= shutil.disk_usage(self._folder).free:
+            raise OSError(errno.ENOSPC, f"it reads too slowly: {size:,} bytes wait, more than is free on the disk")
+
+    async def pieces(self) -> AsyncGenerator[bytes]:
+        """Yield what waits now. Raises OSError.
+
+        What is added meanwhile goes into a new file, so the disk never holds much that has been sent already.
+        """
+        file, self._file = self._file, None
+        if file is not None:
+            with file:
+                file.seek(0)
+                while piece := file.read(PIECE):
+                    yield piece
+                    await asyncio.sleep(0)
+
+    def close(self) -> None:
+        """Forget what waits."""
+        file, self._file = self._file, None
+        if file is not None:
+            with suppress(OSError):  # closing writes the last bytes, which nobody needs
+                file.close()
+
+
+# -- read ahead --------------------------------------------------------------------------------------------------------
+# Reads the log files for a learner in a thread, before the leader brings it up to date.
+#
+# A learner may lack up to 20,000 transactions that are no longer in the leader's memory. Reading them takes a good part
+# of a second, and a rule that did it would stop the whole server for so long. So they are read as soon as the learner
+# has said what it has, and the process hears of it only then. The history keeps them until the process has handled that
+# message.
+
+
+class Readable(Protocol):
+    """A history whose older part is in files."""
+
+    ahead: dict[Zxid, Sequence[Txn]]
+
+    @property
+    def folder(self) -> Path:
+        """The folder of the snapshots, where temporary files may be made."""
+
+    def needs_files(self, known: Zxid) -> bool:
+        """Return whether the files are needed for a learner whose last transaction is `known`."""
+
+    def read_files(self, before: Zxid, known: Zxid) -> Sequence[Txn]:
+        """Return the transactions from `known` on, up to `before`. Raises DamagedError or OSError."""
+
+    def oldest_in_memory(self) -> Zxid:
+        """Return the zxid of the first transaction that is in memory."""
+
+
+@asynccontextmanager
+async def read_ahead(history: Readable, known: Zxid) -> AsyncIterator[None]:
+    """Read what a learner lacks. The history has it until the end of the `with` block."""
+    before = history.oldest_in_memory()
+    try:
+        found = await asyncio.get_running_loop().run_in_executor(None, history.read_files, before, known)
+        history.ahead[known] = found
+    except (DamagedError, OSError) as error:
+        LOG.warning("the log cannot be read for a learner: %s", error)
+    try:
+        yield
+    finally:
+        history.ahead.pop(known, None)

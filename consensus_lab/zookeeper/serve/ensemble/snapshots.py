@@ -23,10 +23,9 @@ from consensus_lab.net.platforms.disk import delete
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.snapshot import END_OF_NODES, HEADER, LONG, chunks
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE, SnapshotStream
-from consensus_lab.zookeeper.serve.storage.child import fork, live
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE, SnapshotStream
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
-from consensus_lab.zookeeper.serve.storage.snapshot_file import finish, unfinished
+from consensus_lab.zookeeper.serve.storage.snapshot_file import finish, fork, live, unfinished
 
 SMALL = 2000  # trees with up to this many nodes are written at once, without a child
 SMALL_BYTES = 4 * 1024 * 1024  # ... unless their paths and data are larger than this

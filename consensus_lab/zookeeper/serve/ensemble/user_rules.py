@@ -15,7 +15,7 @@ from types import CellType, FunctionType
 from typing import Any
 
 from consensus_lab.kernel import Context
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Welcome, Zxid
 from consensus_lab.protocols.election.peer import Peer as ElectionPeer

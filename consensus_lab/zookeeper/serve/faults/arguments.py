@@ -6,7 +6,7 @@ import math
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.faults.reports import OPERATIONS, UNSIGNED, SessionInfo
 
 LONGEST_ADVANCE = 100 * 365 * 24 * 3600  # seconds

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from consensus_lab.kernel.harmless import shortened
+from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.serve.faults import arguments
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError
 from consensus_lab.zookeeper.serve.faults.control import Control

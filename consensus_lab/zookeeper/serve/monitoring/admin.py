@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
+from consensus_lab.zookeeper.serve.configuration.config import shown_value
 from consensus_lab.zookeeper.serve.errors import ServeError
-from consensus_lab.zookeeper.serve.monitoring.admin_commands import COMMANDS, LINKS, Facts
+from consensus_lab.zookeeper.serve.monitoring import four_letter
+from consensus_lab.zookeeper.serve.monitoring.environment import VERSION, environment
 from consensus_lab.zookeeper.serve.monitoring.four_letter import NOT_SERVING
 from consensus_lab.zookeeper.serve.monitoring.http import Request, Response
 from consensus_lab.zookeeper.serve.monitoring.java_text import hexadecimal, json_text
@@ -21,6 +24,7 @@ from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import Id
 
 if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.client_port import Client
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
 
@@ -148,3 +152,209 @@ def in_json(
     """
     body = {**facts, "command": name, "error": facts.get("error", error)}
     return Response(json_text(body).encode(), "application/json", status, headers or {})
+
+
+# -- the commands ------------------------------------------------------------------------------------------------------
+# The commands of the admin server. Each returns its results by name, as Apache's commands put them into JSON.
+#
+# (Apache: server/admin/Commands.java.)
+
+WHICH = ("last", "min", "max")
+
+Facts = dict[str, Any]
+Run = Callable[["Standalone", Request], Facts]
+
+
+@dataclass(frozen=True, slots=True)
+class Command:
+    """A command's names (links use the first one), and whether the command needs a server that is serving clients."""
+
+    names: tuple[str, ...]
+    run: Run
+    needs_server: bool = True
+
+
+def configuration(server: Standalone, request: Request) -> Facts:
+    settings = server.settings
+    return {
+        "client_port": server.client_port,
+        "data_dir": str(settings.snapshot_dir.absolute()),
+        "data_log_dir": str(settings.log_dir.absolute()),
+        "tick_time": settings.tick_time,
+        "max_client_cnxns": settings.max_client_cnxns,
+        "min_session_timeout": settings.timeouts[0],
+        "max_session_timeout": settings.timeouts[1],
+        "server_id": server.server_id,
+        "client_port_listen_backlog": settings.listen_backlog,
+    }
+
+
+def connections(server: Standalone, request: Request, *, brief: bool = False) -> Facts:
+    plain = [connection_facts(server, client, brief=brief) for client in server.stats.clients(secure=False)]
+    return {
+        "connections": plain,
+        "secure_connections": [
+            connection_facts(server, client, brief=brief) for client in server.stats.clients(secure=True)
+        ],
+    }
+
+
+def connection_facts(server: Standalone, client: Client, *, brief: bool) -> Facts:
+    """Describe one connection (ServerCnxn.getConnectionInfo)."""
+    connection = client.connection
+    assert connection is not None
+    facts: Facts = {
+        "remote_socket_address": client.address.removeprefix("/"),
+        "interest_ops": client.interest,
+        "outstanding_requests": connection.waiting,
+        "packets_received": connection.received,
+        "packets_sent": connection.sent,
+    }
+    if brief:
+        return facts
+    latency = connection.latency
+    return facts | {
+        "session_id": connection.session_id,
+        "last_operation": four_letter.OPERATIONS.get(connection.last.type, "UNKN"),
+        "established": server.stats.wall_time(connection.established),
+        "session_timeout": connection.timeout,
+        "last_cxid": connection.last.xid,
+        "last_zxid": connection.last.zxid,
+        "last_response_time": connection.last_response,
+        "last_latency": latency.last,
+        "min_latency": latency.min,
+        "avg_latency": int(latency.average),
+        "max_latency": latency.max,
+    }
+
+
+def dump(server: Standalone, request: Request) -> Facts:
+    return {
+        "expiry_time_to_session_ids": {str(k): [s.id for s in v] for k, v in sorted(server.stats.buckets().items())},
+        "session_id_to_ephemeral_paths": {str(k): list(v) for k, v in server.tree.ephemerals.items() if v},
+    }
+
+
+def last_snapshot(server: Standalone, request: Request) -> Facts:
+    zxid, timestamp = server.last_snapshot
+    return {"zxid": hexadecimal(zxid), "timestamp": timestamp}
+
+
+def monitor(server: Standalone, request: Request) -> Facts:
+    state = {"peer_state": server.facts.peer_state} if server.facts.peer_state else {}
+    return {"version": VERSION, "server_state": server.mode, **state, **dict(server.metrics.values())}
+
+
+def set_trace_mask(server: Standalone, request: Request) -> Facts:
+    mask = request.query.get("traceMask")
+    if mask is None:
+        return {"error": "setTraceMask requires long traceMask argument"}
+    try:
+        server.stats.trace_mask = int(mask)
+    except ValueError:
+        return {"error": f"setTraceMask requires long traceMask argument, got {mask}"}
+    return {"tracemask": server.stats.trace_mask}
+
+
+def server_stats(server: Standalone, request: Request) -> Facts:
+    latency = server.stats.latency
+    stats = {
+        "packets_sent": server.stats.packets_sent,
+        "packets_received": server.stats.packets_received,
+        "fsync_threshold_exceed_count": server.stats.slow_syncs,
+        "client_response_stats": {f"{which}_buffer_size": server.stats.response_size(which) for which in WHICH},
+        "provider_null": False,
+        "min_latency": latency.min,
+        "avg_latency": round(latency.average, 4),
+        "max_latency": latency.max,
+        "outstanding_requests": server.stats.outstanding,
+        "last_processed_zxid": server.zxid,
+        "data_dir_size": server.stats.data_dir_size,
+        "log_dir_size": server.stats.log_dir_size,
+        "server_state": server.mode,
+        "num_alive_client_connections": server.stats.connection_count,
+        "uptime": server.stats.uptime,
+        "auth_failed_count": server.stats.handshakes.failed,
+        "non_mtlsremote_conn_count": 0,
+        "non_mtlslocal_conn_count": 0,
+    }
+    response = stats["client_response_stats"]
+    facts = {"version": VERSION, "read_only": server.read_only, "server_stats": stats, "client_response": response}
+    if (sizes := server.facts.proposal_sizes) is not None:
+        facts["proposal_stats"] = {f"{which}_buffer_size": size for which, size in zip(WHICH, sizes, strict=True)}
+    return facts | {"node_count": server.tree.node_count}
+
+
+def stats(server: Standalone, request: Request) -> Facts:
+    return server_stats(server, request) | connections(server, request, brief=True)
+
+
+def system_properties(server: Standalone, request: Request) -> Facts:
+    """Return the system properties, without passwords: anybody can call this command."""
+    properties = sorted(server.config.properties.items())
+    return {key: shown_value(key, value) for key, value in properties}
+
+
+def digest_facts(zxid: int, digest: int) -> Facts:
+    return {"zxid": zxid, "digest_version": 2, "digest": digest}
+
+
+def watch_summary(server: Standalone, request: Request) -> Facts:
+    found = server.tree.data_watches.summary()
+    return {"num_connections": found.watchers, "num_paths": found.paths, "num_total_watches": found.watches}
+
+
+def done(doing: Callable[[Standalone], object]) -> Run:
+    """Make a command that performs an action and returns no results."""
+
+    def run(server: Standalone, request: Request) -> Facts:
+        doing(server)
+        return {}
+
+    return run
+
+
+def query(read: Callable[[Standalone], Facts]) -> Run:
+    """Make a command that only returns results."""
+    return lambda server, request: read(server)
+
+
+LIST = (
+    Command(("connection_stat_reset", "crst"), done(lambda server: server.stats.reset_connections())),
+    Command(("configuration", "conf", "config"), configuration),
+    Command(("connections", "cons"), connections),
+    Command(("hash",), query(lambda server: {"digests": [digest_facts(*pair) for pair in server.stats.digests]})),
+    Command(("dirs",), query(lambda s: {"datadir_size": s.stats.data_dir_size, "logdir_size": s.stats.log_dir_size})),
+    Command(("dump",), dump),
+    Command(("environment", "env", "envi"), query(lambda server: dict(environment())), needs_server=False),
+    Command(
+        ("get_trace_mask", "gtmk"), query(lambda server: {"tracemask": server.stats.trace_mask}), needs_server=False
+    ),
+    Command(("initial_configuration", "icfg"), query(lambda s: {"initial_configuration": s.config.initial})),
+    Command(("is_read_only", "isro"), query(lambda server: {"read_only": server.read_only})),
+    Command(("last_snapshot", "lsnp"), last_snapshot),
+    Command(("leader", "lead"), query(lambda server: server.facts.leader())),
+    Command(("monitor", "mntr"), monitor, needs_server=False),
+    Command(("observer_connection_stat_reset", "orst"), done(lambda server: None)),
+    Command(("ruok",), done(lambda server: None)),
+    Command(("set_trace_mask", "stmk"), set_trace_mask, needs_server=False),
+    Command(("server_stats", "srvr"), server_stats),
+    Command(("stats", "stat"), stats),
+    Command(("stat_reset", "srst"), done(lambda server: server.stats.reset())),
+    Command(("observers", "obsr"), query(lambda server: server.facts.observers())),
+    Command(("system_properties", "sysp"), system_properties, needs_server=False),
+    Command(("voting_view",), query(lambda server: server.facts.voting_view())),
+    Command(
+        ("watches", "wchc"), query(lambda s: {"session_id_to_watched_paths": by_text(s.stats.watches_by_session())})
+    ),
+    Command(("watches_by_path", "wchp"), query(lambda s: {"path_to_session_ids": by_text(s.stats.watches_by_path())})),
+    Command(("watch_summary", "wchs"), watch_summary),
+    Command(("zabstate",), query(lambda server: server.facts.zab_state()), needs_server=False),
+)
+COMMANDS = {name: command for command in LIST for name in command.names}
+LINKS = [command.names[0] for command in LIST] + ["snapshot", "restore"]
+
+
+def by_text(pairs: Any) -> dict[str, list[Any]]:
+    """Convert the keys to text, as JSON requires."""
+    return {str(key): list(values) for key, values in pairs}

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from consensus_lab.zookeeper.serve.configuration.value_kinds import listening_host
+from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError
 from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
 

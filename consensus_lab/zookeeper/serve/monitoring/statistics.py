@@ -5,20 +5,24 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from operator import itemgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from consensus_lab.zookeeper.core.connection import Latency
 from consensus_lab.zookeeper.core.quota import HARD_LIMITS, StatsTrack, limit_path, stat_path
 from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import digest_within
+from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.monitoring.environment import most_open_files, open_files
-from consensus_lab.zookeeper.serve.security.handshakes import Handshakes, tell_refusal
+from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
+from consensus_lab.zookeeper.serve.security.tls import Handshakes, tell_refusal
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.storage.data_dir import size_of
 
@@ -215,3 +219,79 @@ class Statistics:
 def session_of(watcher: object) -> int:
     """The session of a watcher. Here every watcher is a connection."""
     return int(getattr(watcher, "session_id", 0))
+
+
+# -- pauses ------------------------------------------------------------------------------------------------------------
+# Detects pauses of the server: a timer fires at a fixed interval, and measures how late it is.
+#
+# Only active if jvm.pause.monitor is true. Without a JVM the causes are a long step in the event loop or a busy
+# machine. (Apache: JvmPauseMonitor.java.)
+
+LOG = logging.getLogger("consensus_lab.serve")
+
+
+class PauseMonitor:
+    """Measures pauses from `start` to `stop`."""
+
+    def __init__(self, settings: Settings, metrics: Metrics) -> None:
+        self._interval = settings.pause_interval / 1000
+        self._logged, self._warned = settings.pause_logged, settings.pause_warned
+        self._pauses = metrics.summaries["jvm_pause_time_ms"]
+        self._loop = asyncio.get_running_loop()
+        self._next: asyncio.TimerHandle | None = None
+
+    def start(self) -> None:
+        self._next = self._loop.call_later(self._interval, self._wake, self._loop.time() + self._interval)
+
+    def stop(self) -> None:
+        if self._next is not None:
+            self._next.cancel()
+
+    def _wake(self, due: float) -> None:
+        pause = max(int((self._loop.time() - due) * 1000), 0)
+        self._pauses.add(pause)
+        if pause > self._logged:
+            LOG.log(logging.WARNING if pause > self._warned else logging.INFO, "the server was paused for %d ms", pause)
+        self.start()
+
+
+# -- ensemble facts ----------------------------------------------------------------------------------------------------
+# What operators are told about an ensemble: here for a server without one. `ensemble.measures` has the other.
+
+Facts = dict[str, Any]
+
+
+class EnsembleFacts:
+    """The answers of the admin server, as those of Apache's standalone server (Commands.java)."""
+
+    @property
+    def peer_state(self) -> str:
+        """The state of the election and of ZAB, for the word ``mntr``."""
+        return ""
+
+    @property
+    def proposal_sizes(self) -> tuple[int, int, int] | None:
+        """The bytes of the last, smallest and largest proposal of a leader. None for other servers."""
+        return None
+
+    def register(self) -> None:
+        """Add the gauges of an ensemble."""
+
+    def reset(self) -> None:
+        """Forget the sizes of proposals."""
+
+    def leader(self) -> Facts:
+        """Who leads."""
+        return {"error": "server is not initialized"}
+
+    def voting_view(self) -> Facts:
+        """The servers that vote."""
+        return {"current_config": {}}
+
+    def observers(self) -> Facts:
+        """The observers of this server."""
+        return {"synced_observers": 0, "observers": []}
+
+    def zab_state(self) -> Facts:
+        """How far this server has come with its leader."""
+        return {"voting": False, "zabstate": ""}

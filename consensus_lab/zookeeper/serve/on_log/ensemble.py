@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.serve.server_process import ServerProcess
 
 TIMES = ("tickTime=250", "minSessionTimeout=4000", "maxSessionTimeout=40000")
 """Sessions expire in small steps of the log's clock. The shortest one depends on `member.PATIENCE`."""
-PROGRAM = "consensus_lab.scenarios.on_tcp.log_server_main"
+PROGRAM = "consensus_lab.on_tcp.log_server_main"
 """It stands in a higher layer, because it loads a user's file."""
 BY_THE_LOG = (
     "{word} does not work with --log: there only the log's own clock ends a session.\n"

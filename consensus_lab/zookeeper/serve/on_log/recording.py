@@ -25,7 +25,7 @@ from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.on_log.server import LogServer
-from consensus_lab.zookeeper.serve.explained.sentences import deed
+from consensus_lab.zookeeper.serve.explained import deed
 from consensus_lab.zookeeper.serve.recordings.znodes import MOST_ZNODES, changes_of, short
 
 BEGINS = "on-log"

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import gettempdir, mkdtemp
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import hire_janitor
 from consensus_lab.sim import WorldStep

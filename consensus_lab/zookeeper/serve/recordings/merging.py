@@ -15,7 +15,7 @@ from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, Cast, Disconnected
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.messages import (
     INFORM,

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.bad_input import BadInput, cited
+from consensus_lab.language.bad_input import BadInput, cited
 
 Fits = Callable[[Any], bool]
 

@@ -45,7 +45,7 @@ from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Prepared, Proposals, numbers
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
-from consensus_lab.zookeeper.serve.explained.sentences import deed
+from consensus_lab.zookeeper.serve.explained import deed
 from consensus_lab.zookeeper.serve.recordings.znodes import changes_of
 
 MOST = 200_000  # maximum number of events in a recording

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.invariant import View
-from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, remembered, tone_number
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree, remembered, tone_number
 from consensus_lab.protocols.zab.messages import State, Txn
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode

@@ -14,9 +14,9 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from consensus_lab.zookeeper.serve.configuration.properties import Property, flags, read_properties
-from consensus_lab.zookeeper.serve.configuration.value_kinds import login_file
-from consensus_lab.zookeeper.serve.security.jaas import read_login, read_sections
+from consensus_lab.zookeeper.serve.configuration.settings import login_file
 from consensus_lab.zookeeper.serve.security.key_stores import Store
+from consensus_lab.zookeeper.serve.security.sasl import read_login, read_sections
 
 FLAGS = ("CLIENT_JVMFLAGS", "JVMFLAGS")
 FILE, SECTION, ENABLED = "java.security.auth.login.config", "zookeeper.sasl.clientconfig", "zookeeper.sasl.client"

@@ -1,10 +1,8 @@
 """The boards of ZooKeeper. Each shows one part of the real server or the real client, and works for every run."""
 
-from consensus_lab.zookeeper.simulation.board.client import client_board
-from consensus_lab.zookeeper.simulation.board.files import files_board
-from consensus_lab.zookeeper.simulation.board.packet import packet_board
-from consensus_lab.zookeeper.simulation.board.processors import processors_board
+from consensus_lab.zookeeper.simulation.board.client import client_board, packet_board
 from consensus_lab.zookeeper.simulation.board.sentences import WORDING, phase, say
+from consensus_lab.zookeeper.simulation.board.server import files_board, processors_board
 from consensus_lab.zookeeper.simulation.board.sessions import sessions_board
 from consensus_lab.zookeeper.simulation.board.tree import tree_board
 from consensus_lab.zookeeper.simulation.board.watches import watches_board

@@ -8,7 +8,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.simulation.board.words import in_order
+from consensus_lab.zookeeper.simulation.board.reading import in_order
 from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.requests import REQUESTS, CloseSession
 

@@ -6,21 +6,37 @@ are the only places that know its attributes.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
 from functools import lru_cache
 from itertools import takewhile
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Chip
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip, Names
 from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.cast import SERVER
+from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, ServerView
+from consensus_lab.zookeeper.simulation.messages import (
+    Auth,
+    Connect,
+    Connected,
+    Delete,
+    GetChildren,
+    Logged,
+    Multi,
+    Refused,
+    Reply,
+)
 from consensus_lab.zookeeper.simulation.object_state import Moment
 from consensus_lab.zookeeper.simulation.requests import REQUESTS
+from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.paths import parent_of
 
@@ -169,3 +185,159 @@ def waiting_for_disk(world: Any) -> tuple[tuple[Any, ...], list[Any]]:
     """The server's records that are not on disk yet, and the messages that wait for them."""
     node = world.machines[SERVER].node
     return (node.unwritten, [getattr(effect, "message", None) for _, effect in node.held]) if node else ((), [])
+
+
+# -- calls -------------------------------------------------------------------------------------------------------------
+# Pairs the requests in the server's past with their transactions and their answers.
+
+
+@dataclass
+class Call:
+    """A request that has reached the server. A read has no record."""
+
+    place: int  # of its moment, among those that were given
+    client: Address
+    request: Any
+    record: Logged | None
+    answer: Any = None  # None until the server has made it
+    answered_at: int = -1
+    is_cut_off: bool = False  # its connection has ended before the answer, so there will be none
+    is_turned_away: bool = False  # a greeting with a zxid, on which the server has hung up at once
+
+    @property
+    def error(self) -> str:
+        """The name of the error in its answer; empty if there is none."""
+        return error_of(self.answer, is_multi=isinstance(self.request, Multi))
+
+
+def calls_in(moments: Iterable[Moment]) -> list[Call]:
+    """A connection keeps its order, so each answer belongs to the oldest open request of its client."""
+    calls: list[Call] = []
+    unanswered: dict[Address, list[Call]] = {}
+    for place, moment in enumerate(moments):
+        client, word = moment.word
+        if word is None or isinstance(word, Connect):
+            for call in unanswered.pop(client, ()):
+                call.is_cut_off = True
+        is_heard = isinstance(word, Connect) or client in dict(moment.before.connected)
+        if isinstance(word, (*REQUESTS, Connect)) and not isinstance(word, Auth) and is_heard:
+            record = next((each for each in moment.outcome.records if isinstance(each, Logged)), None)
+            is_ahead = isinstance(word, Connect) and word.seen > 0 and client not in dict(moment.after.connected)
+            calls.append(Call(place, client, word, record, is_turned_away=is_ahead))
+            unanswered.setdefault(client, []).append(calls[-1])
+        for to, message in moment.outcome.sent:
+            if isinstance(message, Reply | Refused | Connected) and unanswered.get(to) and not isinstance(word, Auth):
+                call = unanswered[to].pop(0)
+                call.answer, call.answered_at = message, place
+    return calls
+
+
+# -- holders -----------------------------------------------------------------------------------------------------------
+# Who holds a lock, and who only believes so.
+
+IN_LINE = re.compile(r"__r?lock__\d+$")
+ONE_NODE = ("/lock", "/master", "/leader")
+"""An ephemeral node with such a name is a lock by itself."""
+
+
+def holding(view: View, name: Address) -> tuple[str, ...]:
+    """The paths of the locks that a client takes for its own, or the names of its other critical sections.
+
+    Most recipes declare their sections. Those that write to the store do not, and a client that only obeys commands
+    has no recipe, so their locks are read from what ZooKeeper has answered.
+    """
+    client: Any = view.processes.get(name)
+    if client is None:
+        return ()
+    own = [node.path for node in server_of(view).nodes if node.owner and node.owner == client.session]
+    if held := held_by(view, name):
+        paths = [each for each in held if each.startswith("/")] or [parent_of(p) for p in own if IN_LINE.search(p)]
+        return tuple(paths) or (() if client.recipe_ended else held)
+    if client.recipe is None:
+        return tuple(path for path in own if path.endswith(ONE_NODE))
+    if STORE in view.cast.processes and not client.recipe_ended and client.state is not KeeperState.EXPIRED_SESSION:
+        return _granted(view, name, bool(own))
+    return ()
+
+
+def _granted(view: View, name: Address, has_node: bool) -> tuple[str, ...]:
+    """The lock whose latest list, read or still on its way, has this client first in line."""
+    lives, asked, path, granted = getattr(view.processes[name], "lives", 0), "", "", False
+    prefix = f"{name}-{lives + 1}__" if lives else f"{name}__"
+    words = [word for moment in past_without_pings(view, name) for word in (moment.word, *moment.outcome.sent)]
+    if has_node or getattr(view.processes[name], "state", None) is KeeperState.CONNECTED:  # else it never reads them
+        words += [word for _, to, word in in_flight(view) if to == name]
+    for word in words:
+        match word:
+            case GetChildren():  # a typed command may list any node, so the question alone changes nothing
+                asked = word.path
+            case Reply((str() as child, *_) as names) if child[-DIGITS:].isdigit():
+                path, granted = asked, min(map(str, names), key=lambda each: each[-DIGITS:]).startswith(prefix)
+            case Delete() if not has_node:
+                granted = False
+    return (path,) if path and granted else ()
+
+
+def has_left_election(view: View, name: Address) -> bool:
+    """Whether a client's last Delete was that of its node in an election.
+
+    A master's program also ends without an error when it is interrupted, so "finished" would claim too much.
+    """
+    sent = (word for moment in past(view, name, None) for word in moment.outcome.sent)
+    deleted = [word.path for word in sent if isinstance(word, Delete)]
+    return any(IN_LINE.search(path) and is_election((parent_of(path),)) for path in deleted[-1:])
+
+
+def is_stale(view: View, name: Address) -> bool:
+    """Whether a client takes a lock for its own, although the server has ended its session."""
+    sessions, number = server_of(view).sessions, getattr(view.processes.get(name), "session", 0)
+    is_over = 0 < number <= len(sessions) and not sessions[number - 1][1]
+    return is_over and any(section.startswith("/") for section in holding(view, name))
+
+
+# -- words -------------------------------------------------------------------------------------------------------------
+# Words that several boards and the sentences share.
+
+MOST_DATA = 20
+"""Longer data is given by its size."""
+
+
+def in_order(nodes: Iterable[Address]) -> Names:
+    """Each node once; c10 comes after c9."""
+    return Names(sorted(set(nodes), key=lambda node: (len(node), node)))
+
+
+def quoted(data: bytes) -> str:
+    """The data of a node as text."""
+    if len(data) > MOST_DATA:
+        return tr("{count} bytes", count=len(data))
+    return repr(data.decode("utf-8", "replace"))
+
+
+def is_election(sections: tuple[str, ...]) -> bool:
+    """A lock and an election have the same nodes. Only the name that the recipe gives its section tells them apart."""
+    return any(word in name.lower() for name in sections for word in ("elect", "leader", "master"))
+
+
+def error_of(answer: Any, *, is_multi: bool) -> str:
+    """The name of the error in an answer; empty if there is none. A multi that fails has it among its results."""
+    if isinstance(answer, Refused):
+        return answer.error
+    results = answer.value if is_multi and isinstance(answer, Reply) else ()
+    return next((each for each in results if isinstance(each, str) and each in Code.__members__ and each != "OK"), "")
+
+
+def reason(error: str) -> str:
+    """Why the server refuses a request."""
+    reasons = {
+        "NONODE": tr("there is no such node"),
+        "NODEEXISTS": tr("the node exists already"),
+        "BADVERSION": tr("the version does not match"),
+        "NOAUTH": tr("the access rights forbid it"),
+        "NOTEMPTY": tr("the node has children"),
+        "NOCHILDRENFOREPHEMERALS": tr("an ephemeral node cannot have children"),
+        "SESSIONEXPIRED": tr("the session has expired"),
+        "BADARGUMENTS": tr("the request is not valid"),
+        "INVALIDACL": tr("the access control list is not valid"),
+    }
+    return reasons.get(error, error)

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Brace, Chip, Column, Grid, not_on_disk, unwritten
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid, not_on_disk, unwritten
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.reading import (

@@ -6,27 +6,30 @@ from collections import Counter
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree, Watch, not_on_disk, unwritten
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree, Watch, not_on_disk, unwritten
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation.board.failures import loses_a_call
-from consensus_lab.zookeeper.simulation.board.holders import has_left_election, holding, is_stale
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     closed_sessions,
     connection_chip,
+    has_left_election,
     has_restarted,
     hears_server,
+    holding,
     in_flight,
+    is_election,
     is_running,
+    is_stale,
     past,
     past_without_pings,
+    quoted,
     saved_by_server,
     server_of,
     stand_in,
 )
-from consensus_lab.zookeeper.simulation.board.words import is_election, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.simulation.messages import Delete, Event, Refused, Reply, SetData, Write, Written

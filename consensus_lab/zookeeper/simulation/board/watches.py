@@ -6,19 +6,19 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
-from consensus_lab.kernel.picture import Board, Chip, Item, Path, Tree
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.simulation.board.calls import calls_in
 from consensus_lab.zookeeper.simulation.board.reading import (
+    calls_in,
     client_names,
     connection_chip,
     is_running,
     past,
     past_without_pings,
+    quoted,
     server_of,
 )
-from consensus_lab.zookeeper.simulation.board.words import quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.messages import AddWatch, Create, Delete, Event, SetData
 

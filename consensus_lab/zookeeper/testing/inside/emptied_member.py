@@ -23,8 +23,7 @@ from consensus_lab.zookeeper.serve.standalone import LOG
 from consensus_lab.zookeeper.serve.storage.housekeeping import COUNTER, Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered
 from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot
-from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders
-from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
+from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders, strict_config
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import DeleteContainerRequest
 

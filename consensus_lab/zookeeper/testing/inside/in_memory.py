@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.errors import ServeError
@@ -19,8 +19,7 @@ from consensus_lab.zookeeper.serve.storage.housekeeping import Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, restore
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
-from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders
-from consensus_lab.zookeeper.testing.inside.strict_config import strict_config
+from consensus_lab.zookeeper.testing.inside.own_orders import add_own_orders, strict_config
 
 ZXID = 8  # bytes at the beginning of the saved state; a snapshot follows
 

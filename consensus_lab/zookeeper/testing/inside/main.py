@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NoReturn, Protocol
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.disk import Syncing
 from consensus_lab.net.platforms.event_loop import plain_loop, run_on
 from consensus_lab.net.platforms.processes import allow_many_files

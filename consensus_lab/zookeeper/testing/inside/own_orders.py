@@ -3,9 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from math import inf
+from pathlib import Path
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.serve.configuration.config import (
+    WITHOUT_EFFECT,
+    Config,
+    check_timeouts,
+    hint,
+    known_as,
+    understand,
+)
+from consensus_lab.zookeeper.serve.configuration.properties import read_properties
 from consensus_lab.zookeeper.serve.faults.orders import Orders
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.standalone import Standalone
@@ -50,3 +62,19 @@ class Grace:
             if not (was_back or switches.all_cut_off or id in switches.cut_off):
                 tracker.expiry.update(session, 0, time.elapsed)
                 self._moved_to[id] = session.expiry
+
+
+# -- strict config -----------------------------------------------------------------------------------------------------
+# Reads the zoo.cfg of a test's server. A real server only warns of a misspelt key; here nobody would read that.
+
+
+def strict_config(path: Path) -> Config:
+    """Return the settings, without those of an ensemble. Raises BadInput for any unknown key or wrong value."""
+    config = understand(read_properties(path), ())
+    for key in (stranger.partition(" (")[0] for stranger in config.strangers):
+        if not {key, known_as(key)} & WITHOUT_EFFECT:
+            raise BadInput(f"{key} is not a key of zoo.cfg{hint(key)}")
+    if config.remarks:
+        raise BadInput(config.remarks[0].partition("; the server uses")[0])
+    check_timeouts(config)
+    return replace(config, path=path)

@@ -8,9 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.serve.ensemble.authentication import HEAD, MAGIC, Check, Login, Proof
-from consensus_lab.zookeeper.serve.ensemble.identity import belongs_to
+from consensus_lab.zookeeper.quorum.messages import PeerError
+from consensus_lab.zookeeper.serve.ensemble.links import HEAD, MAGIC, Check, Login, Proof, belongs_to
 
 USERS = {"member": 'se"cret\\'}
 FOLLOWS = b"\0\0\0\x0b" + bytes(40)

@@ -14,10 +14,9 @@ import pytest
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.notifications import GREETING
-from consensus_lab.zookeeper.serve.complaints import Complaints
-from consensus_lab.zookeeper.serve.ensemble import bus, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.network import callers
-from consensus_lab.zookeeper.serve.ensemble.network.callers import Callers
+from consensus_lab.zookeeper.serve.ensemble import bus, network, quorum_port
+from consensus_lab.zookeeper.serve.ensemble.network import Callers
+from consensus_lab.zookeeper.serve.errors import Complaints
 from tests.ports import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, lead, playing, reach
@@ -84,7 +83,7 @@ def test_a_caller_that_is_silent_or_slow_is_sent_away(
 def test_callers_are_counted_before_any_handshake(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, protection: str
 ) -> None:
-    monkeypatch.setattr(callers, "MOST_CALLERS", 3)
+    monkeypatch.setattr(network, "MOST_CALLERS", 3)
     store = Authority(tmp_path).issue("member")
     stores = f"ssl.quorum.keyStore.location={store}", f"ssl.quorum.trustStore.location={store}"
     lines = with_sasl(tmp_path) if protection == "sasl" else (protection, *stores)
@@ -102,7 +101,7 @@ def test_callers_are_counted_before_any_handshake(
 
 def test_a_member_gets_in_although_strangers_fill_the_port(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """And once it is in, it is no caller any more."""
-    monkeypatch.setattr(callers, "MOST_CALLERS", 3)
+    monkeypatch.setattr(network, "MOST_CALLERS", 3)
 
     async def story() -> None:
         async with port_of(tmp_path, "quorum") as (ensemble, port, _):
@@ -119,10 +118,10 @@ def test_a_member_gets_in_although_strangers_fill_the_port(tmp_path: Path, monke
 def test_a_flood_from_one_host_pushes_out_only_its_own_callers() -> None:
     async def story() -> None:
         waiting = Callers("quorum", 10_000, lambda called, address: asyncio.Future(), Complaints())
-        sockets = [socket.socket() for _ in range(2 * callers.MOST_CALLERS)]
+        sockets = [socket.socket() for _ in range(2 * network.MOST_CALLERS)]
         for number, each in enumerate(sockets):
             waiting.take(each, "10.0.0.9" if number else "10.0.0.1")
-        assert list(waiting.waiting.values()) == ["10.0.0.1"] + ["10.0.0.9"] * (callers.MOST_CALLERS - 1)
+        assert list(waiting.waiting.values()) == ["10.0.0.1"] + ["10.0.0.9"] * (network.MOST_CALLERS - 1)
         await waiting.close()
         assert {each.fileno() for each in sockets} == {-1}
 

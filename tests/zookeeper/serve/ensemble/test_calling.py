@@ -8,8 +8,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
-from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver
+from consensus_lab.zookeeper.serve.ensemble.network import Resolver, Unreachable, first_to_answer
 from tests.patience import PATIENCE
 from tests.ports import free_ports
 

@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.quorum.batches import Acks
 from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.messages import StillComing
 from consensus_lab.zookeeper.quorum.packets import encode_packet, packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
 from consensus_lab.zookeeper.serve.ensemble.files import load_as_of

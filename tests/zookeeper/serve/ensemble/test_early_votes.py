@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
-from consensus_lab.zookeeper.serve.ensemble.early_votes import EarlyVotes
+from consensus_lab.zookeeper.serve.ensemble.election_port import EarlyVotes
 
 LOOKS, LEADS = (ReceivedVote(Notification(state, NOBODY, 1), "version=1") for state in (State.LOOKING, State.LEADING))
 

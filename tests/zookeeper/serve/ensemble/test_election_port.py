@@ -25,9 +25,8 @@ from consensus_lab.zookeeper.quorum.notifications import (
     greeting_length,
     notification_length,
 )
-from consensus_lab.zookeeper.serve.ensemble import election_port, links
-from consensus_lab.zookeeper.serve.ensemble.authentication import Login, exchange
-from consensus_lab.zookeeper.serve.ensemble.network import search
+from consensus_lab.zookeeper.serve.ensemble import election_port, links, role_log
+from consensus_lab.zookeeper.serve.ensemble.links import Login, exchange
 from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble import scripted
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, ScriptedEnsemble, playing, reach
@@ -205,7 +204,7 @@ def test_a_silent_caller_gets_the_vote_before_it_is_called_again() -> None:
 
     The other half of the time is for the network, and for TLS.
     """
-    assert links.OFFER_WITHIN <= search.CALL_EVERY / 2
+    assert links.OFFER_WITHIN <= role_log.CALL_EVERY / 2
 
 
 # -- strangers ---------------------------------------------------------------------------------------------------------
@@ -307,7 +306,7 @@ def test_the_kernel_watches_connections_for_votes(tmp_path: Path, setting: str) 
 def test_a_member_says_once_whom_it_lacks_and_when_that_is_over(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "CALL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "CALL_EVERY", 0.005)
     caplog.set_level(logging.INFO, "consensus_lab.serve")
 
     async def story() -> None:
@@ -332,7 +331,7 @@ def test_a_member_says_once_whom_it_lacks_and_when_that_is_over(
 def test_a_member_calls_again_although_its_next_vote_is_far_off(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(search, "CALL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "CALL_EVERY", 0.005)
     monkeypatch.setattr("consensus_lab.protocols.election.elector.SHORTEST_TIMEOUT", 10_000.0)
 
     async def story() -> None:
@@ -347,7 +346,7 @@ def test_a_member_calls_again_although_its_next_vote_is_far_off(
 def test_a_member_tells_of_one_that_never_calls_back(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "CALL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "CALL_EVERY", 0.005)
     monkeypatch.setattr(election_port, "ANSWER_WITHIN", 0.0)
 
     async def story() -> None:

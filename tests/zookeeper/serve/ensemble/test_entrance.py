@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.ensemble.network.entrance import MOST_UNREAD, Entrance
+from consensus_lab.zookeeper.serve.ensemble.network import MOST_UNREAD, Entrance
 from tests.zookeeper.serve.authority import Authority
 
 

@@ -27,7 +27,7 @@ from consensus_lab.protocols.zab.messages import (
 )
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.files import (
     QuorumFiles,
     last_logged,

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.serve.errors import DataDirError
-from consensus_lab.zookeeper.serve.storage import ensemble_lock
+from consensus_lab.zookeeper.serve.storage import data_dir
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from tests.patience import PATIENCE
 from tests.ports import first_of_free_ports
@@ -47,7 +47,7 @@ def test_a_second_ensemble_changes_nothing_even_while_all_servers_are_down(tmp_p
             first.limit.cancel()
             first.process.kill()
     said: list[str] = []
-    with ensemble_lock.locked(tmp_path, said.append):  # kill -9 leaves no lock behind
+    with data_dir.locked(tmp_path, said.append):  # kill -9 leaves no lock behind
         assert not said
 
 
@@ -60,14 +60,14 @@ def test_a_server_that_is_still_ending_is_waited_for(tmp_path: Path) -> None:
             said.append(line)
             ending.close()
 
-        with ensemble_lock.locked(tmp_path, say):
+        with data_dir.locked(tmp_path, say):
             assert said == [f"waiting for the server that still uses {tmp_path / 'server2'}"]
 
 
 def test_a_server_that_goes_on_keeps_its_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It was started with `zk serve`, or by the `zk ensemble` of 0.2.0, which locks nothing itself."""
-    monkeypatch.setattr(ensemble_lock, "SERVER_ENDS_WITHIN", 0.0)
+    monkeypatch.setattr(data_dir, "SERVER_ENDS_WITHIN", 0.0)
     with ExitStack() as ending:
         running_server(tmp_path, ending)
         with pytest.raises(DataDirError, match="server2: a server is still using this folder"):
-            ending.enter_context(ensemble_lock.locked(tmp_path, print))
+            ending.enter_context(data_dir.locked(tmp_path, print))

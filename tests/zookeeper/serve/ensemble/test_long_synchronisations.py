@@ -13,8 +13,8 @@ from consensus_lab.protocols.zab import messages as m
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.batches import Missed
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import progress
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
+from consensus_lab.zookeeper.serve.ensemble import role_log
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.quorum.test_catching_up import Load
 from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, playing
@@ -27,7 +27,7 @@ PATIENT = "initLimit=300", "syncLimit=300"
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "TELL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "PROGRESS_EVERY", 0.005)
 
 
 def tree_with(size: int) -> bytes:
@@ -91,7 +91,7 @@ def test_a_leader_tells_of_each_learner_and_lets_an_observer_wait(tmp_path: Path
 
 def test_a_leader_tells_of_a_follower_until_it_has_caught_up_with_the_writes() -> None:
     load = Load()
-    state = partial(progress.Progress(load.leader).of_learner, "n1", None)
+    state = partial(role_log.Progress(load.leader).of_learner, "n1", None)
     load.run(0, 1)
     assert state() == "it has acknowledged no write yet, and the leader is at zxid 0x100000040"
     load.run(8, 1)
@@ -101,7 +101,7 @@ def test_a_leader_tells_of_a_follower_until_it_has_caught_up_with_the_writes() -
 
 
 def test_what_does_not_change_is_told_ever_more_rarely(log: Log) -> None:
-    report = progress.Report("server 1", lambda: "it waits")
+    report = role_log.Report("server 1", lambda: "it waits")
     for _ in range(100):
         report.tell()
     assert log.count("it waits") == 8

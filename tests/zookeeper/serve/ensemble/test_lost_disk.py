@@ -12,7 +12,7 @@ from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.packets import packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import files
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from consensus_lab.zookeeper.serve.errors import ServeError

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 from typing import Any
 
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_membership
+from consensus_lab.zookeeper.serve.ensemble.bus import Masters
 from consensus_lab.zookeeper.serve.ensemble.known import Known
-from consensus_lab.zookeeper.serve.ensemble.listening import Listening
-from consensus_lab.zookeeper.serve.ensemble.masters import Masters
-from consensus_lab.zookeeper.serve.ensemble.own_addresses import OwnAddresses
+from consensus_lab.zookeeper.serve.ensemble.member import OwnAddresses
+from consensus_lab.zookeeper.serve.ensemble.network import Listening
 
 PORT = 2191
 

@@ -22,8 +22,8 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.txns import encode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals, txn_of
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import backlog, files, host, live_history, quorum_port
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
+from consensus_lab.zookeeper.serve.ensemble import files, host, live_history, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, unbroken_since
 from consensus_lab.zookeeper.serve.ensemble.live_history import LiveHistory
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
@@ -339,15 +339,15 @@ def test_what_a_learner_does_not_read_waits_in_a_file_and_arrives_in_order(
 
     txns = writes(1, 600)  # more than the kernel's buffers take
     monkeypatch.setattr(quorum_port, "MOST_UNSENT", 5 * SIZE)
-    monkeypatch.setattr(backlog, "IN_MEMORY", 5 * SIZE)
+    monkeypatch.setattr(quorum_port, "IN_MEMORY", 5 * SIZE)
     asyncio.run(story())
 
 
 def test_what_waits_for_a_learner_never_fills_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow observer that answers its pings is never dropped, and the leader's log needs that disk, too."""
-    monkeypatch.setattr(backlog, "IN_MEMORY", 2 * SIZE)
+    monkeypatch.setattr(quorum_port, "IN_MEMORY", 2 * SIZE)
     monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=10 * SIZE))
-    with closing(backlog.Backlog(tmp_path)) as waiting:
+    with closing(quorum_port.Backlog(tmp_path)) as waiting:
         waiting.add([bytes(SIZE)] * 9)
         with pytest.raises(OSError, match="reads too slowly"):
             waiting.add([bytes(SIZE)] * 2)

@@ -11,12 +11,16 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.zookeeper.quorum.errors import PeerError
-from consensus_lab.zookeeper.serve.ensemble import election_port
-from consensus_lab.zookeeper.serve.ensemble.calling import Unreachable, first_to_answer
-from consensus_lab.zookeeper.serve.ensemble.identity import examine
-from consensus_lab.zookeeper.serve.ensemble.network import resolver, search
-from consensus_lab.zookeeper.serve.ensemble.network.resolver import Resolver, is_address, plain_address
+from consensus_lab.zookeeper.quorum.messages import PeerError
+from consensus_lab.zookeeper.serve.ensemble import election_port, network, role_log
+from consensus_lab.zookeeper.serve.ensemble.links import examine
+from consensus_lab.zookeeper.serve.ensemble.network import (
+    Resolver,
+    Unreachable,
+    first_to_answer,
+    is_address,
+    plain_address,
+)
 from tests.patience import PATIENCE
 from tests.ports import free_ports
 from tests.zookeeper.serve.ensemble.scripted import LOOPBACK, playing
@@ -58,7 +62,7 @@ def dns(monkeypatch: pytest.MonkeyPatch) -> Dns:
 def test_a_member_is_found_once_its_name_leads_to_it(
     tmp_path: Path, dns: Dns, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "CALL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "CALL_EVERY", 0.005)
 
     async def story() -> None:
         (port,) = free_ports(1)
@@ -75,7 +79,7 @@ def test_a_member_is_found_once_its_name_leads_to_it(
 
 
 def test_a_slow_resolver_is_asked_once_and_its_late_answer_is_used(dns: Dns, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resolver, "ANSWER_WITHIN", 0.001)
+    monkeypatch.setattr(network, "ANSWER_WITHIN", 0.001)
     dns.addresses["zk1.test"] = LOOPBACK
     dns.works.clear()
 
@@ -96,7 +100,7 @@ def test_answers_that_nobody_waits_for_leave_room_for_new_questions(
     tmp_path: Path, dns: Dns, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Guest 0 has lost its place to guest 9 while its name was looked up."""
-    monkeypatch.setattr(resolver, "MOST_QUESTIONS", 1)
+    monkeypatch.setattr(network, "MOST_QUESTIONS", 1)
     monkeypatch.setattr(election_port, "MOST_GUESTS", 1)
     dns.addresses["zk1.test"] = LOOPBACK
     dns.works.clear()

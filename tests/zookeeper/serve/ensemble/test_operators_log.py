@@ -14,11 +14,11 @@ import pytest
 from consensus_lab.protocols.election.messages import UNTRUSTED
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.zookeeper.client.errors import NewConfigNoQuorumError
-from consensus_lab.zookeeper.quorum.errors import PeerError
+from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.quorum.notifications import GREETING, Greeting, encode_greeting, greeting_length
 from consensus_lab.zookeeper.quorum.packets import encode_packet
 from consensus_lab.zookeeper.serve.background import serving
-from consensus_lab.zookeeper.serve.ensemble.network import search
+from consensus_lab.zookeeper.serve.ensemble import role_log
 from consensus_lab.zookeeper.shell.text import refusal
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import framed
@@ -149,7 +149,7 @@ def test_swapped_ports_are_called_so(tmp_path: Path, log: Log) -> None:
 def test_an_emptied_member_repeats_that_it_does_not_vote(
     tmp_path: Path, log: Log, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "CALL_EVERY", 0.005)
+    monkeypatch.setattr(role_log, "CALL_EVERY", 0.005)
 
     async def story() -> None:
         async with playing(tmp_path, 3, "db.autocreate=false"):

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.cli import main
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import Elected, State, Txn
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.zookeeper.serve.recordings import following

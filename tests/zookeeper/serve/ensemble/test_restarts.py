@@ -13,7 +13,7 @@ from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.batches import Acks
 from consensus_lab.zookeeper.quorum.packets import packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import HungUp, PeerConnection, lead, playing
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation

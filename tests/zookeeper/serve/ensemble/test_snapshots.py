@@ -20,7 +20,7 @@ from consensus_lab.protocols.zab.messages import SNAP, Zxid
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.notifications import long_of
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import snapshots
 from consensus_lab.zookeeper.serve.ensemble.quorum_port import LAST_EPOCH, MOST_UNSENT, Connection
 from consensus_lab.zookeeper.serve.ensemble.snapshots import PIECE, SMALL, Received, Sent, temporary

@@ -17,9 +17,9 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, packet
-from consensus_lab.zookeeper.quorum.snapshot_stream import SIGNATURE
+from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.backlog import AT_ONCE, in_pieces
+from consensus_lab.zookeeper.serve.ensemble.quorum_port import AT_ONCE, in_pieces
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import lead, lead_until_it_serves, playing
 from tests.zookeeper.serve.ensemble.test_files import leader, txn

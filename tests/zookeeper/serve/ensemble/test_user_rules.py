@@ -12,8 +12,8 @@ import pytest
 
 from consensus_lab import mutants
 from consensus_lab.kernel import Context
-from consensus_lab.kernel.bad_input import BadInput
 from consensus_lab.kernel.quorum import Majority
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.mutants.election import StandsThoughItObserves, TakesAnyWelcome, VotesWithTheAcceptedEpoch
 from consensus_lab.protocols.election import peer as election
 from consensus_lab.protocols.election.elector import Elector

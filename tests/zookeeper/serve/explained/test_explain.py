@@ -9,11 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.kernel.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.client import NodeExistsError, Watcher
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.serve.explained import explain
-from consensus_lab.zookeeper.serve.explained.streams import Asked
+from consensus_lab.zookeeper.serve.explained import Asked, explain
 from tests.patience import until
 from tests.zookeeper.serve.serving import serving
 

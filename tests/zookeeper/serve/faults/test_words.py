@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.serve.faults.arguments import FaultError, milliseco
 from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from consensus_lab.zookeeper.serve.server_process import ServerProcess
-from consensus_lab.zookeeper.shell.ensemble_prompt import EnsemblePrompt
+from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt
 
 ID = 0x100007F3A2C0000
 

@@ -4,20 +4,38 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from enum import IntEnum
 from functools import partial
 from itertools import product, takewhile
+from typing import Any, NamedTuple
 
+from consensus_lab.board.deck import Deck
 from consensus_lab.grading.projects.runs import seed_offset
 from consensus_lab.grading.promises.recipes.adversary import always_lost, first_lost
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
-from consensus_lab.grading.promises.recipes.promise import Act, Dice
-from consensus_lab.grading.promises.recipes.report import refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, Step
-from consensus_lab.grading.promises.recipes.workers.cases import Case, Costs, Trouble
-from consensus_lab.grading.promises.recipes.workers.host import ECHO, MASTER, RESULTS, WORKER
-from consensus_lab.grading.promises.recipes.workers.promises import LEDGERS, is_working, outside_do, running
-from consensus_lab.grading.promises.recipes.workers.retelling import retold
+from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice
+from consensus_lab.grading.promises.recipes.report import Replay, Retold, refute
+from consensus_lab.grading.promises.recipes.run import READS, WRITES, Call, Run, Step
+from consensus_lab.grading.promises.recipes.workers.promises import (
+    COUNT,
+    ECHO,
+    LEDGERS,
+    MASTER,
+    RESULTS,
+    WORKER,
+    Began,
+    Chose,
+    DoesEachTask,
+    is_working,
+    outside_do,
+    process_of,
+    running,
+)
+from consensus_lab.grading.zookeeper_run import changes, fault_in, paths_of, request_in, watches_of
+from consensus_lab.language.sentences import tr
+from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, World, WorldStep
+from consensus_lab.zookeeper.simulation import messages as m
 
 MOST_POINTS = 60
 """Of a longer run only the writes and some other points get a fault, so that a talkative program is graded in time."""
@@ -220,3 +238,211 @@ class _Storm:
             moves.append(partial(self.case.submits, task=f"{dice.choice('tsu')}{tasks + 1}", data=b"job%d" % tasks))
         if event and (moves := moves or [ClientMove(Step.GO_ON, call.client) for call in others if is_working(call)]):
             game.move(dice.choice(moves))
+
+
+# -- cases -------------------------------------------------------------------------------------------------------------
+# Who runs, which tasks come, and who may fail: the cases of the stages of 24_workers.
+
+MOST_TASKS = 130
+MOST_REQUESTS = 60
+"""For one task, with four workers. A master that reads all workers anew after each event needs about half."""
+
+
+class Trouble(NamedTuple):
+    """What a stage has: at most so many masters and workers, lost connections, and the roles that crash or expire."""
+
+    masters: int = 1
+    workers: int = 1
+    losses: bool = False
+    mortal: tuple[str, ...] = ()
+
+
+class Case(DoesEachTask):
+    """The masters are the first clients. Each role that may crash has one more process, which starts last."""
+
+    def __init__(self, trouble: Trouble, dice: Dice) -> None:
+        self.trouble = trouble
+        super().__init__(dice)
+
+    def draw(self, dice: Dice) -> None:
+        first = [MASTER] * min(2, self.trouble.masters) + [WORKER] * min(2, self.trouble.workers)
+        starts = self.cast([*first, *self.trouble.mortal])
+        self.starts, self.spares = starts[: len(first)], starts[len(first) :]
+        self.tasks: list[Act] = [partial(self.submits, task=f"t{at + 1}", data=b"job") for at in range(MOST_TASKS)]
+        self.acts = [*self.starts, *self.tasks[:3]]
+
+    def cast(self, roles: Sequence[str]) -> list[Act]:
+        """Give the clients these roles. Returns the acts that start them."""
+        self.path, self.made_with = self.usual_path, ()
+        self.clients = [f"c{number}" for number in range(1, len(roles) + 1)]
+        self.roles = dict(zip(self.clients, roles, strict=True))
+        return [self.calls(client, role, said=start_clause(client, role)) for client, role in self.roles.items()]
+
+    def may_expire(self, run: Run, client: str) -> bool:
+        return self.roles[client] in self.trouble.mortal
+
+
+def start_clause(client: str, role: str) -> str:
+    return tr("the master {client} starts" if role == MASTER else "the worker {client} starts", client=client)
+
+
+class Costs(Case):
+    """Three masters and four workers. Tasks come, each when all is calm, and then the master crashes."""
+
+    def __init__(self, tasks: int) -> None:
+        self.count = tasks
+        super().__init__(Trouble(), Dice(0, 0))
+
+    def draw(self, dice: Dice) -> None:
+        super().draw(dice)
+        starts, tasks = self.cast([MASTER] * 3 + [WORKER] * 4), self.tasks[: self.count]
+        self.acts = [*starts, *(partial(self._measured, act=act) for act in (*tasks, self._master_crashes))]
+
+    def _measured(self, run: Run, act: Act) -> bool:
+        """Count from here on. The act needs calm, so that a smaller case cannot add the costs of two acts together."""
+        if run.busy() or len(run.calls) < len(self.clients):
+            return False
+        before = {call.client: call.requests for call in run.calls}
+        if has_happened := act(run):
+            LEDGERS[run].requests = before
+        return has_happened
+
+    def _master_crashes(self, run: Run) -> bool:
+        master = LEDGERS[run].master
+        return master is not None and run.take(Step.CRASH, master.client)
+
+    def goes_on(self, run: Run, call: Call) -> None:
+        super().goes_on(run, call)
+        if not run.crashed and sum(_spent(run).values()) > MOST_REQUESTS:
+            costly = (
+                "COSTS: one task has taken more than {most} requests, most of them from {client}. Does it poll, or "
+                "read old tasks again and again?"
+            )
+            spent = _spent(run)
+            raise Broken(tr(costly, most=MOST_REQUESTS, client=max(spent, key=spent.__getitem__)))
+
+    def waits(self, run: Run, call: Call) -> None:
+        super().waits(run, call)
+        spent = _spent(run)
+        for role in (MASTER,) if run.crashed else (MASTER, WORKER):
+            woken = [each.client for each in running(run, role) if spent.get(each.client)]
+            if len(woken) > 1 and run.crashed:
+                herd = (
+                    "NO HERD: the master's crash has woken {clients}, but only one can follow it. Let each watch only "
+                    "the one before it."
+                )
+                raise Broken(tr(herd, clients=tr(", ").join(woken)))
+            if len(woken) > 1:
+                herd = (
+                    "NO HERD: one task has woken {clients}. It concerns only the master in office and one worker. Do "
+                    "they all watch the same node?"
+                )
+                raise Broken(tr(herd, clients=tr(", ").join(woken)))
+
+
+def _spent(run: Run) -> dict[str, int]:
+    """The requests of each client since the last act. Empty until the first task comes."""
+    before = LEDGERS[run].requests
+    return {call.client: call.requests - before[call.client] for call in run.calls if before}
+
+
+# -- retelling ---------------------------------------------------------------------------------------------------------
+# Tells the steps of a lost game that matter, in sentences, with the numbers of their rounds on the board.
+#
+# Masters and workers read much, and a run ends when all are idle. So its last steps say little: the cause is a write or
+# a fault long before, or a read without a watch.
+
+MOST_LINES, LAST_REQUESTS = 20, 5
+
+
+class Kind(IntEnum):
+    """What a line tells, the most important first."""
+
+    FAULT = 0
+    WORK = 1  # a task comes, or is given to choose or do
+    WRITE = 2
+    READ = 3  # or a write that is refused
+    START = 4
+    SETUP = 5  # an empty, persistent node at the top is created, or exists already
+
+
+class GameLine(NamedTuple):
+    step: int  # from 0
+    kind: Kind
+    text: str
+    client: str = ""
+    paths: tuple[str, ...] = ()
+
+
+def retold(game: Game, replay: Replay) -> Retold:
+    """The lines of a report, and the round of each step."""
+    deck = Deck(replay.start, replay.steps)
+    rounds = {number: at for at, one in enumerate(deck.rounds) for number in one.numbers}
+    lines = sorted([*_of_steps(game.run, replay), *_of_notes(game.run, replay)], key=lambda line: line.step)
+    is_of_count = isinstance(game.error, Broken) and str(game.error).startswith("COUNTED")
+    chosen = _about_the_count(lines) if is_of_count else _most_telling(lines)
+    chosen.sort(key=lambda line: (rounds[line.step], lines.index(line)))
+    numbered = [f"{rounds[line.step]:>4}. {line.text}" for line in chosen]
+    watches = [] if is_of_count else [f"    {watches_of(client, replay.world)}" for client in sorted(game.run.latest)]
+    how = tr("What matters in this run, numbered as the board's {count} rounds:", count=deck.last)
+    return Retold(how, [*numbered, *([tr("At the end:"), *watches] if watches else [])], rounds)
+
+
+def _about_the_count(lines: list[GameLine]) -> list[GameLine]:
+    """The faults, and all that touches /count or writes a result."""
+    return [
+        line
+        for line in lines
+        if line.kind is Kind.FAULT
+        or COUNT in line.paths
+        or (line.kind is Kind.WRITE and any(path.startswith("/results/") for path in line.paths))
+    ][-MOST_LINES:]
+
+
+def _most_telling(lines: list[GameLine]) -> list[GameLine]:
+    """The last requests, and then by kind, the latest first. Of a client's reads of one node only the last counts."""
+    requests = [line for line in lines if line.paths]
+    last = [line for line in requests[-LAST_REQUESTS:] if line.kind is not Kind.SETUP or line is requests[-1]]
+    reads = {(line.client, line.paths): line for line in lines if line.kind is Kind.READ}
+    others = [line for line in lines if line.kind is not Kind.READ] + list(reads.values())
+    return sorted(others, key=lambda line: (line not in last and line.kind, -line.step))[:MOST_LINES]
+
+
+def _of_steps(run: Run, replay: Replay) -> Iterator[GameLine]:
+    before = replay.start
+    for number, step in enumerate(replay.steps):
+        match step.choice:
+            case Crash() | Reset() | Fire(timer=m.Expire()):
+                yield GameLine(number, Kind.FAULT, f"✗ {fault_in(before, step)}")
+            case Submit(to=client, request=m.Call(method=role)):
+                yield GameLine(number, Kind.START, start_clause(client, role))
+            case Deliver(sender=run.other, message=m.Create(path=path)) if path.count("/") == 2:
+                comes = "the grader ({client}) creates the task {path}"
+                yield GameLine(number, Kind.WORK, tr(comes, client=run.other, path=path))
+            case Deliver(sender=client, message=request) if client != run.other and isinstance(request, READS + WRITES):
+                line = _of_request(number, client, request, before, step)
+                is_setup = request == m.Create(line.paths[0]) and line.paths[0].count("/") == 1
+                yield line._replace(kind=Kind.SETUP) if is_setup else line
+        before = step.world
+
+
+def _of_request(number: int, client: str, request: Any, before: World, step: WorldStep) -> GameLine:
+    changed = changes(before, step.world)
+    kind = Kind.WRITE if changed else Kind.READ
+    return GameLine(number, kind, request_in(before, step, client), client, (*paths_of(request), *changed))
+
+
+def _of_notes(run: Run, replay: Replay) -> Iterator[GameLine]:
+    """The calls of `choose` and `do`. The board does not know them, so each gets the round that led to it."""
+    for logged, client, note in LEDGERS[run].notes:
+        if logged > len(replay.ends):
+            return
+        named = {"client": client, "task": note.task}
+        if isinstance(note, Chose):
+            text = tr("{client} calls choose for {task}, and gets {worker}", worker=process_of(note.worker), **named)
+        elif isinstance(note, Began):
+            text = tr("{client} calls do for {task}", **named)
+        else:
+            text = tr("{client}'s do for {task} returns", **named)
+        steps = range(replay.ends[logged - 1])
+        yield GameLine(max((at for at in steps if replay.steps[at].choice.actor == client), default=0), Kind.WORK, text)

@@ -4,16 +4,83 @@ and at which sessions live. All other nodes are the student's.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from consensus_lab.grading.promises.recipes.promise import Broken, Promise, brief
 from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Tree
-from consensus_lab.grading.promises.recipes.workers import host
-from consensus_lab.grading.promises.recipes.workers.host import COUNT, MASTER, RESULTS, WORKER, Began, Chose, Finished
 from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.messages import Create
+
+# -- host --------------------------------------------------------------------------------------------------------------
+# The process around a student's program: it gives a master its `choose`, and a worker its `do`.
+
+TASKS, RESULTS, COUNT = "/tasks", "/results", "/count"
+MASTER, WORKER = "master", "worker"
+ECHO = b"echo "  # if the data of a task begins with this, its result is the rest
+
+
+@dataclass(frozen=True)
+class Chose:
+    """`worker` is empty if none was offered."""
+
+    task: str
+    offered: tuple[str, ...]
+    worker: str
+
+
+class Began(NamedTuple):
+    """The arguments of `do`. It is the only note that is a tuple: by that a report knows that `do` is running."""
+
+    task: str
+    data: bytes
+
+
+@dataclass(frozen=True)
+class Finished:
+    task: str
+    result: bytes
+
+
+def chosen(offered: Iterable[str], turn: int) -> str:
+    """The workers take turns, so a master that asks again for the same task gets another one."""
+    names = sorted(offered)
+    return names[turn % len(names)] if names else ""
+
+
+def process_of(worker: object) -> str:
+    """The process that has or had this `zk.me`."""
+    return worker.partition("-")[0] if isinstance(worker, str) else ""
+
+
+class Host(Caller):
+    """Notes each call of `choose` and `do`."""
+
+    async def master(self, program: Any) -> None:
+        def choose(task: str, workers: Iterable[str]) -> str:
+            offered = tuple(workers)
+            worker = chosen(offered, len(self.notes) + int(process_of(self.zk.me)[1:]) - 1)  # masters disagree
+            self.notes.append(Chose(task, offered, worker))
+            return worker
+
+        await program.master(choose)
+
+    async def worker(self, program: Any) -> None:
+        async def do(task: str, data: bytes) -> bytes:
+            self.notes.append(Began(task, data))
+            result = f"{self.zk.me}#{len(self.notes) // 2 + 1}".encode()
+            await self.zk.sleep(0.1)
+            result = data.removeprefix(ECHO) if data.startswith(ECHO) else result
+            self.notes.append(Finished(task, result))
+            return result
+
+        await program.worker(do)
+
+
+# -- promises ----------------------------------------------------------------------------------------------------------
 
 
 class Session(NamedTuple):
@@ -105,12 +172,12 @@ def uncounted(count: int, results: int) -> str:
 class DoesEachTask(Promise):
     """The promises of the handout. A subclass draws the cases."""
 
-    usual_path, output = host.TASKS, RESULTS
-    caller = host.Host
+    usual_path, output = TASKS, RESULTS
+    caller = Host
     most_in_a_row = 600
 
     def begin(self, run: Run) -> None:
-        self.create(run, host.TASKS)
+        self.create(run, TASKS)
         run.write("", Create(RESULTS))
         self.create(run, COUNT, b"0")
         LEDGERS[run] = Ledger()
@@ -120,7 +187,7 @@ class DoesEachTask(Promise):
         if task in LEDGERS[run].tasks:
             return False
         LEDGERS[run].tasks[task] = Task(data)
-        return run.write(tr("the task {task} comes", task=task), Create(f"{host.TASKS}/{task}", data=data))
+        return run.write(tr("the task {task} comes", task=task), Create(f"{TASKS}/{task}", data=data))
 
     # -- writes ------------------------------------------------------------------------------------------------------
 
@@ -196,11 +263,11 @@ def _judge_choice(run: Run, session: Session, note: Chose) -> None:
     """A master that has lost its connection may step down, so only an undisturbed one is sure to be in office."""
     ledger = LEDGERS[run]
     workers = [call.client for call in run.calls if call.method == WORKER]
-    if not note.offered or any(host.process_of(name) not in workers for name in note.offered):
+    if not note.offered or any(process_of(name) not in workers for name in note.offered):
         odd = "{client} called choose with the workers {names}. Give it one name or more, each the zk.me of a worker."
         raise Broken(tr(odd, client=session.client, names=brief(list(note.offered))))
-    ledger.tasks[note.task].chosen.append(host.process_of(note.worker))
-    ledger.tasks[note.task].misnamed += [host.process_of(note.worker)] if note.worker in ledger.outdated else []
+    ledger.tasks[note.task].chosen.append(process_of(note.worker))
+    ledger.tasks[note.task].misnamed += [process_of(note.worker)] if note.worker in ledger.outdated else []
     if not session.number:  # it cannot know yet
         return
     last = ledger.master

@@ -1,0 +1,207 @@
+"""Divides the steps of a branch into rounds, in the order in which they happen. No protocol is named here.
+
+A story is known to its end, so `rounds` may sort it, and its author folds what is dull. A branch grows by one round at
+a time, and nobody has read it before. So its rules are simpler:
+
+1. A round is one wave: the messages of one kind that were in flight together, or the timers of one kind that run out
+   together. The writes and the quiet messages that they cause belong to it. A fault or a request is a round alone.
+2. A step is routine if it changes nothing that its node shows, and is a heartbeat or repeats an earlier step.
+   A few routine steps hide in the next round. A longer stretch of them is one idle round.
+
+The rounds depend on the steps alone, so a branch that is saved and opened again has the same ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from consensus_lab.kernel import Address, CancelTimer, Note, Process, Send, SetTimer
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.failure import leads
+from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.presentation.picture import QUIET
+from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
+from consensus_lab.sim.faults import Drop
+from consensus_lab.sim.moves import StartHeartbeats
+
+Phase = Callable[[Any], str | None]
+Opener = Literal["", "message", "timer", "request", "fault", "fold", "idle"]
+Part = Literal["shown", "hidden", "routine"]
+
+TOGETHER = MICROSECOND // 20
+"""Timers that run out within this time share a round."""
+IDLE_TIME, IDLE_BEATS = 12 * MICROSECOND, 12
+"""An idle round ends after this time, or when one timer has fired so often."""
+CALM = 4
+"""So many idle rounds in a row outlast the longest timeout: the 30 s that a ZAB leader gives a learner to sync."""
+LONGEST = 400
+"""After so many steps all rounds end. This bounds the work for one picture of a long run."""
+
+
+@dataclass
+class Wave:
+    """The last round of a branch, as far as it has come."""
+
+    phase: Phase
+    seen: frozenset[tuple[Address | None, Hashable]] = frozenset()  # steps that would be repeats; see `_is_routine`
+    opener: Opener = ""
+    kind: str = ""
+    is_phase: bool = False
+    steps: int = 0
+    since: int = 0  # the time of its first shown step, or else of its beginning
+    serial: int = 0  # envelopes with a higher one were caused by what it shows
+    fired: list[Fire] = field(default_factory=list)
+    bursts: set[tuple[Address, Address, int]] = field(default_factory=set)  # the link and the step that sent on it
+    leaders: set[Address] = field(default_factory=set)  # nodes that have begun to lead in it
+
+    def following(self) -> Wave:
+        """The empty round after this one."""
+        return Wave(self.phase, self.seen)
+
+    @property
+    def shows(self) -> bool:
+        return self.opener not in ("", "idle")
+
+    def admits(self, world: World, choice: Choice, at: int) -> bool:
+        """Whether a choice can still belong to this round, as far as that is known before it is taken."""
+        if self.opener in ("fault", "request") or self.steps >= LONGEST:
+            return False
+        if not self.shows:
+            if not self.steps or not isinstance(choice, Fire):
+                return True
+            is_full = self.fired and (at - self.since > IDLE_TIME + TOGETHER or self.fired.count(choice) >= IDLE_BEATS)
+            return self.opener == "idle" and not is_full
+        if isinstance(choice, Fire):
+            is_alike = self.opener == "timer" and type(choice.timer) is type(self.fired[0].timer)
+            return is_alike and choice not in self.fired and at - self.since <= TOGETHER
+        if isinstance(choice, Deliver | Drop) and not _is_injected(world, choice):
+            return self._admits_message(world, choice)
+        return isinstance(choice, Sync)
+
+    def _admits_message(self, world: World, choice: Deliver | Drop) -> bool:
+        sent, named = choice.envelope(world), self.phase(choice.message)
+        if sent.serial > self.serial:
+            if isinstance(choice, Drop) and self.opener == "timer":
+                return True
+            return self._is_quiet(choice) and choice.to not in self.leaders  # or a lock is taken and released unseen
+        is_alike = self.opener == "message" and _kind(choice.message, named) == self.kind
+        return is_alike or (*sent.link, sent.step) in self.bursts
+
+    def _is_quiet(self, choice: Deliver | Drop) -> bool:
+        named = self.phase(choice.message)
+        return named == QUIET or (not named and choice.sender == choice.to)
+
+    def add(self, before: World, step: WorldStep) -> Part | None:
+        """Add a step, and return its part in the round. None if it begins the next round."""
+        choice = step.choice
+        if not self.admits(before, choice, step.now):
+            return None
+        changes = _changes(before, step)
+        part = self._part(before, step, changes)
+        if part != "routine" and self.opener == "idle" and len(set(self.fired)) < len(self.fired):
+            return None
+        if not self.steps:
+            self.since, self.opener = before.now, "idle"
+        self.steps += 1
+        if part == "shown" and not self.shows:
+            self._open(before, step)
+        elif part == "hidden" and not self.shows:
+            self.opener = ""
+        if isinstance(choice, Fire):
+            self.fired.append(choice)
+        if part != "routine":
+            self._remember(before, step, changes)
+        return part
+
+    def _part(self, before: World, step: WorldStep, changes: bool) -> Part:
+        choice, content = step.choice, content_of(step.choice)
+        if isinstance(choice, StartHeartbeats | Sync):
+            return "hidden" if isinstance(choice, Sync) else "routine"
+        if _is_injected(before, choice):
+            return "shown"
+        if not changes and self._is_routine(step):
+            return "routine"
+        if not (isinstance(choice, Deliver | Drop) and self._is_quiet(choice)):
+            return "shown"
+        return "shown" if (self.kind == type(content).__name__ if self.shows else changes) else "hidden"
+
+    def _is_routine(self, step: WorldStep) -> bool:
+        """Whether a step that changes nothing is a heartbeat or a repeat. A wave shows its repeats with the rest."""
+        if is_heartbeat(content_of(step.choice)) and all(is_heartbeat(sent.message) for sent in sends(step)):
+            return True
+        return not self.shows and _deed(step) in self.seen
+
+    def _open(self, before: World, step: WorldStep) -> None:
+        choice, content = step.choice, content_of(step.choice)
+        named = None if content is None else self.phase(content)
+        self.kind = choice.verb if content is None else _kind(content, named)
+        self.is_phase, self.since, self.serial, self.fired = self.kind == named, step.now, before.serial, []
+        if _is_injected(before, choice):
+            self.opener, self.seen = "request" if isinstance(choice, Submit) else "fault", frozenset()
+        else:
+            self.opener = "timer" if isinstance(choice, Fire) else "message"
+
+    def _remember(self, before: World, step: WorldStep, changes: bool) -> None:
+        choice, actor = step.choice, step.choice.actor
+        if changes:
+            self.seen = frozenset(deed for deed in self.seen if deed[0] not in (None, actor))
+        elif not _is_injected(before, choice):
+            self.seen |= {_deed(step)}
+        if isinstance(choice, Deliver) and self.shows:
+            self.bursts.add((choice.sender, choice.to, choice.envelope(before).step))
+            if changes and leads(step.world.processes[choice.to]) and not leads(before.processes[choice.to]):
+                self.leaders.add(choice.to)
+
+
+def content_of(choice: Choice) -> Any:
+    """The message, timer or request of a choice; None if it has none."""
+    if isinstance(choice, Deliver | Drop):
+        return choice.message
+    return choice.timer if isinstance(choice, Fire) else choice.request if isinstance(choice, Submit) else None
+
+
+def is_heartbeat(content: Any) -> bool:
+    """Whether the class of a message or timer says ``heartbeat = True``."""
+    return getattr(type(content), "heartbeat", False) is True
+
+
+def sends(step: WorldStep) -> list[Send]:
+    return [effect for effect in step.asked if isinstance(effect, Send)]
+
+
+def _kind(content: Any, named: str | None) -> str:
+    return named if named and named != QUIET and not is_heartbeat(content) else type(content).__name__
+
+
+def _is_injected(world: World, choice: Choice) -> bool:
+    """Whether it comes from outside. A message is lost by itself if its receiver is down or its link is cut."""
+    if isinstance(choice, Drop):
+        return world.machines[choice.to].up and not world.network.is_cut((choice.sender, choice.to))
+    return not isinstance(choice, Deliver | Fire | Sync)
+
+
+def _deed(step: WorldStep) -> tuple[Address | None, Hashable]:
+    """The node after whose next change this step would be news again, or None for any node; and what the step did."""
+    choice = step.choice
+    node = choice.node if isinstance(choice, Fire) else choice.sender if isinstance(choice, Drop) else None
+    return node, (choice, *[(sent.to, type(sent.message)) for sent in sends(step)])
+
+
+def _changes(before: World, step: WorldStep) -> bool:
+    """Whether the rule of a step writes, decides, or changes what its node shows."""
+    if not isinstance(step.choice, Deliver | Fire):
+        return False
+    if not all(isinstance(effect, Send | SetTimer | CancelTimer | Note) for effect in step.asked):
+        return True
+    old, new = (world.processes[step.choice.actor] for world in (before, step.world))
+    names = (*new.key_fields, *getattr(new, "board_fields", ()))
+    return vars(old) != vars(new) and _shown_by(old, names) != _shown_by(new, names)
+
+
+def _shown_by(process: Process, names: tuple[str, ...]) -> list[Any]:
+    try:
+        return [getattr(process, name) for name in names] or [process.facts()]
+    except (Exception, TimeLimit):  # a student's property may fail
+        return [vars(process)]

@@ -1,0 +1,105 @@
+"""Keeps users' text from acting on whatever shows it: a terminal, a spreadsheet, or a reader of XML.
+
+Titles, names of files and of students, exceptions and what a rule prints are all text that somebody else may have
+written. They are cleaned where output leaves the program, so no other code has to remember it.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from typing import Any, TextIO
+
+CONTROLS = r"\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff\ufffe\uffff"
+"""C0 without tab and newline, C1, the characters that reorder a line, and those that UTF-8 or XML cannot hold."""
+CONTROL = re.compile(rf"(?!\r\n)[{CONTROLS}]")
+CONTROL_OR_BLANK = re.compile(rf"[\t\n{CONTROLS}]")
+STYLE_OR_CONTROL = re.compile(rf"(\x1b\[(?:[0-3]|2[23]|3[1-69])m)|{CONTROL.pattern}")
+"""The styles are those that our commands print. None of them hides text, as black, white or "concealed" can."""
+CLEAR = "\x1b[2J\x1b[1;1H"
+"""What `click.clear` writes, all by itself."""
+ERRORS = ("consensus-lab: ", "Error: ")
+"""How our error messages and those of click begin."""
+
+FORMULA = re.compile(r"(?:^|(?<=;))(?=[\t\r]|\s*[-=+@＝＋－＠])")
+NUMBER = re.compile(r"[-+]?[0-9]+(?:\.[0-9]+)?")
+
+LONG_LINE, KEPT = 600, 100
+LONG_PIECE = re.compile(r"""(?<!\w)'[^']{300,}'|(?<!\w)"[^"]{300,}"|\S{300,}""")
+LONGEST_LINE, HEAD, TAIL = 1_500, 400, 400
+
+
+def _escape(found: re.Match[str]) -> str:
+    code = ord(found[0])
+    return f"\\x{code:02x}" if code < ord(" ") else f"\\u{code:04x}"
+
+
+def escaped(text: str) -> str:
+    r"""The text with each control character spelled out, as ``\x1b`` or ``\u202e``.
+
+    JSON keeps its meaning: it never has a raw C0 character in a string, and it spells the others in the same way.
+    """
+    return CONTROL.sub(_escape, text)
+
+
+def one_line(text: str) -> str:
+    """Like `escaped`, for a name in a list or a table: it cannot begin a line or a column of its own."""
+    return CONTROL_OR_BLANK.sub(_escape, text)
+
+
+def spreadsheet_cell(value: object) -> object:
+    """A value for a CSV file. Text that a spreadsheet would compute gets an apostrophe before it; numbers do not.
+
+    Where decimals have a comma, spreadsheets begin a new cell at each semicolon, so a formula can begin there, too.
+    """
+    if not isinstance(value, str) or NUMBER.fullmatch(value):
+        return value
+    return escaped(FORMULA.sub("'", value))
+
+
+def shortened(message: str) -> str:
+    """An error message that quotes only a part of a long input.
+
+    The middle of a long word or quotation goes first. If the line is still too long, its own middle goes: the beginning
+    says where the error is, and the end says what is allowed.
+    """
+    return "\n".join(map(_shortened_line, message.split("\n"))) if len(message) > LONG_LINE else message
+
+
+def _shortened_line(line: str) -> str:
+    if len(line) > LONG_LINE:
+        line = LONG_PIECE.sub(lambda found: f"{found[0][:KEPT]}…{found[0][-KEPT // 2 :]}", line)
+    return line if len(line) <= LONGEST_LINE else f"{line[:HEAD]} … {line[-TAIL:]}"
+
+
+class EscapingStream:
+    """Standard output or error that spells out control characters, and shortens error messages.
+
+    Plain colours pass, since ours cannot be told from others here. Libraries that move the cursor write past this
+    class: rich to `rich_proxied_file`, prompt_toolkit to `buffer`, and Textual to `sys.__stderr__`. So does the
+    ZooKeeper shell, whose output is data. Whoever gives them users' text for a terminal calls `escaped` first.
+    """
+
+    def __init__(self, stream: TextIO) -> None:
+        self.rich_proxied_file = stream
+
+    def write(self, text: str) -> int:
+        if not isinstance(text, str) or text == CLEAR:  # click writes bytes to find out whether a stream takes them
+            return self.rich_proxied_file.write(text)
+        short = shortened(text) if text.startswith(ERRORS) else text
+        self.rich_proxied_file.write(STYLE_OR_CONTROL.sub(lambda found: found[1] or _escape(found), short))
+        return len(text)
+
+    def writelines(self, lines: list[str]) -> None:
+        self.write("".join(lines))
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.rich_proxied_file, name)
+
+
+def guard_streams() -> None:
+    """Make all that this process prints harmless from here on. A stream is None if it was closed before the start."""
+    for name in ("stdout", "stderr"):
+        stream = getattr(sys, name)
+        if stream is not None and not isinstance(stream, EscapingStream):
+            setattr(sys, name, EscapingStream(stream))

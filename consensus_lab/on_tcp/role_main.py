@@ -1,0 +1,107 @@
+"""The program that runs one node: ``python -m consensus_lab.on_tcp.role_main --protocol ... --me p1 ...``.
+
+It reports events on standard output as JSON lines (`net.events`), and errors on standard error with exit code 1. It
+stops on SIGTERM, on SIGINT, and when its standard input closes, so it never outlives the process that started it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import io
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import redirect_stdout, suppress
+from pathlib import Path
+
+from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.net.codec import Codec
+from consensus_lab.net.errors import NetError
+from consensus_lab.net.events import Event, Noted, Report, to_line
+from consensus_lab.net.host import Disk, Host
+from consensus_lab.net.interpreter import tune_interpreter
+from consensus_lab.net.journal import Journal
+from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals, plain_loop, run_on
+from consensus_lab.net.platforms.processes import follow_input, has_live_input
+from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
+from consensus_lab.scenarios.catalogue import make_cast, words_of
+
+OpenJournal = Callable[[Path, Codec], Disk]
+
+
+def main(arguments: Sequence[str] | None = None, *, open_journal: OpenJournal = Journal) -> int:
+    """Run one node until it is stopped. Returns the exit code: 0 stopped, 1 broken, 2 invalid options."""
+    options = parser().parse_args(arguments)
+    try:
+        cast = make_cast(options.protocol, read_parameters(options.cast))
+        network = network_of(cast, dict(options.ports))
+    except ValueError as error:
+        print(error, file=sys.stderr)
+        return 2
+    tune_interpreter()
+    try:
+        run_on(plain_loop, play(cast, options.me, network, options.data, open_journal))
+    except NetError as error:
+        print(error, file=sys.stderr)
+        return 1
+    return 0
+
+
+def parser() -> argparse.ArgumentParser:
+    """The options with which a cluster starts a node."""
+    words = argparse.ArgumentParser(prog="consensus_lab.on_tcp.role_main", description=__doc__)
+    words.add_argument("--protocol", required=True)
+    words.add_argument("--cast", default="", help="as in a trace: participants=2, variant=cooperative")
+    words.add_argument("--me", required=True, help="the address of this node")
+    words.add_argument("--ports", required=True, type=read_ports, help="coordinator=4001,p1=4002")
+    words.add_argument("--data", required=True, type=Path, help="the directory of the journals")
+    return words
+
+
+def read_ports(text: str) -> list[tuple[str, int]]:
+    """Read ``coordinator=4001,p1=4002``. Raises ValueError."""
+    return [(address, int(port)) for address, port in read_parameters(text)]
+
+
+def network_of(cast: Cast, ports: dict[str, int]) -> TcpNetwork:
+    """What all nodes of this cast must agree on: protocol, links, message format and ports."""
+    return TcpNetwork(cast.protocol, cast.links, Codec(words_of(cast)), ports)
+
+
+class Printed(io.TextIOBase):
+    """Turns what a rule prints into notes, line by line, because standard output is for events."""
+
+    def __init__(self, me: Address, report: Report) -> None:
+        self._me = me
+        self._report = report
+        self._begun = ""
+
+    def write(self, text: str) -> int:
+        *lines, self._begun = (self._begun + text).split("\n")
+        for line in lines:
+            self._report(Noted(self._me, line))
+        return len(text)
+
+
+async def play(cast: Cast, me: str, network: TcpNetwork, data: Path, open_journal: OpenJournal) -> None:
+    """Run the node of one address. Raises NetError if it breaks."""
+
+    output = sys.stdout.buffer
+
+    def report(event: Event) -> None:
+        with suppress(OSError):  # the cluster has ended; standard input will close, too
+            output.write(to_line(event, network.codec))
+            output.flush()
+
+    journal = open_journal(data / f"{me}.journal", network.codec)
+    bus = TcpBus(me, network, report=report)
+    host = Host(me, cast.fresh(me), bus, journal, report)
+    on_stop_signals(host.stop)
+    if has_live_input():  # a person may start it by hand, in the background
+        follow_input(on_end=from_any_thread(host.stop))
+    with redirect_stdout(Printed(me, report)):
+        await host.run()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

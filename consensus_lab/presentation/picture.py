@@ -1,0 +1,231 @@
+"""The picture of one state, as a small value. It knows no protocol, no cells of a terminal and no pixels.
+
+A protocol offers ``board(view) -> Board`` beside its ``cast``; without one it gets the board of `board.style`. The
+renderers in `consensus_lab.board` draw it, and add what every protocol has: the messages of the round, nodes that are
+down or paused, cut links, and a violated invariant. They also mark what has changed since the round before. So a board
+says only what is true now.
+
+Colour never stands alone: the word and the look of a chip say the same without it. Each tone has one meaning:
+
+=====================  ==========================================================================================
+``ink``, ``grey``      what matters now, and what does not
+``red blue green``     the values of these names. Without such values: ``green`` is a success, ``red`` a failure
+``amber``              something that is held or waits: a lock, a queue, a watch that fires
+``teal violet pink``   things that only need telling apart, such as epochs; so do ``olive`` and ``brown``
+=====================  ==========================================================================================
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from consensus_lab.kernel.message import Address
+from consensus_lab.language.sentences import tr
+
+if TYPE_CHECKING:
+    from consensus_lab.kernel.invariant import Decision, View
+    from consensus_lab.kernel.process import Process
+    from consensus_lab.presentation.facts import Arrival
+
+Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet", "pink", "olive", "brown"]
+Look = Literal["plain", "dashed", "hollow", "solid", "gone"]
+Path = tuple[str, ...]
+
+COLOUR_WORD = re.compile(r"(?<![A-Za-z0-9_])(red|blue|green)(?![A-Za-z0-9_])")
+PENCIL = "✎"
+"""Marks what a node has only in its memory so far."""
+QUIET = "quiet"
+"""The phase of messages and timers that get no round of their own, such as pings."""
+
+
+class Chip(NamedTuple):
+    """A few words in a box. The tone says what they belong to, and the look how certain they are.
+
+    `plain` has no box, `dashed` is expected, `hollow` is tentative, `solid` is final, and `gone` is struck out. A
+    hollow or solid chip that vanishes from a board stays for one round as `gone`, unless it is `fleeting`.
+    """
+
+    text: str = ""
+    tone: Tone = "ink"
+    look: Look = "plain"
+    joins: bool = False  # equal neighbours in a row of a grid become one bar
+    fleeting: bool = False  # it moves on, as a request in a queue does, and is not lost when it vanishes
+    new: bool = False  # it was not there in the round before; set for the renderers, not by a protocol
+    aside: str = ""  # a detail with which the text may end; to show or hide it does not make the chip new
+
+
+class Column(NamedTuple):
+    """The words above and below a column of a grid."""
+
+    head: Chip = Chip()
+    foot: Chip = Chip()
+
+
+class Brace(NamedTuple):
+    """A named stretch of columns, from the key `first` to the key `last`."""
+
+    first: Any
+    last: Any
+    text: str
+
+
+class Grid(NamedTuple):
+    """A table. A row is a node, which then stands beside it, or has any other name, such as that of a queue.
+
+    The columns are shown in the order of their keys, so the keys must be comparable. `cells` is by (row, key).
+    """
+
+    rows: tuple[str, ...]
+    columns: Mapping[Any, Column]
+    cells: Mapping[tuple[str, Any], Chip]
+    brace: Brace | None = None
+    blocked_in: Any = None  # the key of the column that says "blocked" while nothing can end the wait of a row's node
+
+
+class Item(NamedTuple):
+    """A node of a tree: its name, a few words beside it such as its data and version, and the node that owns it."""
+
+    chip: Chip
+    detail: str = ""
+    owner: Address | None = None
+
+
+class Watch(NamedTuple):
+    """A node waits for a change of an item. A watch that vanishes while its item changes `fires`, for one round."""
+
+    node: Address
+    path: Path
+    fires: bool = False  # set for the renderers, not by a protocol
+
+
+class Tree(NamedTuple):
+    """Items by their paths. They are shown in the order of the paths, each below its parent ``path[:-1]``."""
+
+    items: Mapping[Path, Item]
+    watches: tuple[Watch, ...] = ()
+    notified: Mapping[Address, int] | None = None  # if given: the events so far. A watch fires only if one is added
+    doubled: tuple[Watch, ...] = ()  # those that are drawn once, but stand for two watches
+
+
+class Field(NamedTuple):
+    """Some bytes, their name, and what they mean."""
+
+    name: str
+    data: bytes
+    value: str = ""
+    tone: Tone = "ink"
+
+
+class Bytes(NamedTuple):
+    """A packet or a file, field by field."""
+
+    title: str
+    fields: tuple[Field, ...]
+
+
+class Board(NamedTuple):
+    """What a teacher would draw of one state.
+
+    `badges` has a word or two for each node that is drawn; a node without an entry is left out, unless it is a row of
+    the grid. `note` is one line under the body, such as where two quorums meet. `legend` explains the looks.
+    """
+
+    badges: Mapping[Address, Chip]
+    body: Grid | Tree | Bytes
+    note: Chip = Chip()
+    legend: tuple[Chip, ...] = ()
+
+
+class Names(tuple[Address, ...]):
+    """Nodes in a sentence. ``{who}`` is "p1 and p2", and ``{who:votes|vote}`` the verb for one or for several."""
+
+    def __format__(self, verbs: str) -> str:
+        if verbs:
+            one, _, several = verbs.partition("|")
+            return one if len(self) == 1 else several
+        if len(self) < 2:
+            return "".join(self)
+        return tr("{some} and {last}", some=tr(", ").join(self[:-1]), last=self[-1])
+
+    def __str__(self) -> str:
+        return format(self)
+
+
+class Delivery(NamedTuple):
+    """A message that has arrived. A timer comes from its own node, and a request from ``client``."""
+
+    sender: Address
+    to: Address
+    message: Any
+    refusal: str = ""  # why the receiver refused it
+
+
+class Event(NamedTuple):
+    """A round, for a protocol's ``say(event)``, which returns its sentence, or None for the general one.
+
+    `message` is the first that has arrived; `senders` and `receivers` are those of all of its class. `deliveries` has
+    all that the round shows, and `before` and `after` are the states around it.
+    """
+
+    message: Any
+    senders: Names
+    receivers: Names
+    deliveries: tuple[Delivery, ...]
+    before: View
+    after: View
+    phase: str = ""  # the name of the phase, if the round is one
+    steps: tuple[Arrival, ...] = ()  # the deliveries again, each with what it did to its receiver
+
+    @property
+    def messages(self) -> list[Any]:
+        """All messages of the round that are of the class of `message`."""
+        return [each.message for each in self.deliveries if type(each.message) is type(self.message)]
+
+    @property
+    def decisions(self) -> list[Decision]:
+        """The decisions that are new in this round."""
+        return list(self.after.decisions)[len(self.before.decisions) :]
+
+    def tr(self, sentence: str, /, **values: object) -> str:
+        """Like `tr`. Unless they are given, ``{senders}`` are the senders of the round and ``{who}`` its receivers."""
+        return tr(sentence, **{"senders": self.senders, "who": self.receivers, **values})
+
+
+def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:
+    """The value red is red."""
+    tones: dict[str, Tone] = {"red": "red", "blue": "blue", "green": "green"}
+    found = set(COLOUR_WORD.findall(str(value)))
+    return tones[found.pop()] if len(found) == 1 else otherwise
+
+
+def tone_number(number: int) -> Tone:
+    """A tone for an epoch or a ballot. Neighbours differ, and 0 is grey."""
+    tones: tuple[Tone, ...] = ("brown", "teal", "violet", "pink", "olive")
+    return tones[number % len(tones)] if number else "grey"
+
+
+def remembered(view: View) -> dict[Address, Any]:
+    """All processes, in the order of the cast. One that is down is as its journal would bring it back."""
+    up = view.processes
+    return {address: up[address] if address in up else restored(view, address) for address in view.cast.addresses}
+
+
+def unwritten(view: View, node: Address) -> tuple[Any, ...]:
+    """The records that a node has written, and that are not on its disk yet. A crash now would lose them."""
+    machines = getattr(view, "machines", None)
+    return tuple(machines[node].unwritten) if machines else ()
+
+
+def not_on_disk(chip: Chip) -> Chip:
+    """The same words for something that a crash can still undo. It has neither the colour nor the box of a result."""
+    return Chip(f"{PENCIL} {chip.text}", "amber", "plain" if chip.look == "plain" else "dashed", chip.joins)
+
+
+def restored(view: View, address: Address) -> Process:
+    """A process as its journal would bring it back."""
+    process = view.cast.fresh(address)
+    for record in view.journal(address):
+        process.restore(record)
+    return process

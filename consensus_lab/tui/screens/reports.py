@@ -1,0 +1,81 @@
+"""The invariants of the cast: what each claims, and whether it holds in this world, with the witness if not."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from rich.console import Console, ConsoleOptions
+from rich.table import Table
+from rich.text import Text
+from textual.containers import VerticalScroll
+from textual.widgets import Static
+
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.sim import World
+from consensus_lab.sim.coverage import LEGEND, Coverage
+from consensus_lab.tui.colours import Colours
+from consensus_lab.tui.screens.dialog import Dialog
+from consensus_lab.tui.session import Session
+from consensus_lab.tui.widgets.pane import wrapped
+
+
+class InvariantsDialog(Dialog[None]):
+    """One line each."""
+
+    def __init__(self, world: World, colours: Colours) -> None:
+        super().__init__(tr("invariants, here and now"))
+        self.table = claims_table(world, colours)
+
+    def content(self) -> list[Any]:
+        return [VerticalScroll(Static(self.table))]
+
+
+def claims_table(world: World, colours: Colours) -> Table:
+    """Sign, name, sentence; below a violated one its witness."""
+    violated = {violation.invariant.name: violation.witness for violation in world.violations()}
+    table = Table.grid(padding=(0, 1))
+    for claim in world.cast.invariants:
+        witness = violated.get(claim.name)
+        colour = colours["holds" if witness is None else "violated"]
+        table.add_row(
+            Text("✓" if witness is None else "✗", colour), Text(claim.name, "bold"), Text(translated(claim.sentence))
+        )
+        if witness is not None:
+            table.add_row("", "", Text(tr("violated: {witness}", witness=translated(witness)), colour))
+    return table
+
+
+# -- coverage ----------------------------------------------------------------------------------------------------------
+# Coverage: which messages arrived in which states, which rules ran, and which faults were injected.
+
+
+class CoverageDialog(Dialog[None]):
+    """The tables of `sim.coverage`, over all steps that the viewer has seen."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__(tr("reached so far, on every branch"))
+        self.report = Lines(coverage_of(session).lines())
+
+    def content(self) -> list[Any]:
+        return [VerticalScroll(Static(self.report), Static(Text(f"\n{LEGEND}")))]
+
+
+class Lines:
+    """Lines for rich to show. The rest of a broken line is indented further than any other."""
+
+    def __init__(self, lines: Iterable[str]) -> None:
+        self.lines = tuple(lines)
+
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> Iterator[Text]:
+        for line in self.lines:
+            yield from wrapped(Text(line), options.max_width, 4)
+
+
+def coverage_of(session: Session) -> Coverage:
+    """The coverage of all steps that the viewer has seen."""
+    coverage = Coverage()
+    coverage.expect(session.start.cast)
+    for before, step in session.taken():
+        coverage.note(before.processes.get(step.choice.actor or ""), step)
+    return coverage

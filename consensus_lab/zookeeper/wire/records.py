@@ -1,0 +1,482 @@
+"""Every record of ``zookeeper.jute``, declared once. Each module here corresponds to one module there.
+
+Field names are Apache's, in Python's spelling.
+"""
+
+from __future__ import annotations
+
+from consensus_lab.zookeeper.wire.jute import Boolean, Buffer, Int, Long, Ustring, Vector, record
+
+# -- data --------------------------------------------------------------------------------------------------------------
+# Records that clients and servers share: access control lists and Stat, as in `org.apache.zookeeper.data`.
+
+
+@record
+class Id:
+    scheme: Ustring | None
+    id: Ustring | None
+
+
+@record
+class ACL:
+    perms: Int
+    id: Id
+
+
+@record
+class Stat:
+    czxid: Long
+    mzxid: Long
+    ctime: Long
+    mtime: Long
+    version: Int
+    cversion: Int
+    aversion: Int
+    ephemeral_owner: Long
+    data_length: Int
+    num_children: Int
+    pzxid: Long
+
+
+@record
+class StatPersisted:
+    czxid: Long
+    mzxid: Long
+    ctime: Long
+    mtime: Long
+    version: Int
+    cversion: Int
+    aversion: Int
+    ephemeral_owner: Long
+    pzxid: Long
+
+
+@record
+class ClientInfo:
+    auth_scheme: Ustring
+    user: Ustring
+
+
+# -- proto -------------------------------------------------------------------------------------------------------------
+# Requests and responses of the client port, as in `org.apache.zookeeper.proto`.
+
+
+@record
+class ConnectRequest:
+    protocol_version: Int
+    last_zxid_seen: Long
+    timeout: Int
+    session_id: Long
+    passwd: Buffer | None
+    read_only: Boolean
+
+
+@record
+class ConnectResponse:
+    protocol_version: Int
+    timeout: Int
+    session_id: Long
+    passwd: Buffer | None
+    read_only: Boolean
+
+
+@record
+class SetWatches:
+    relative_zxid: Long
+    data_watches: Vector[Ustring]
+    exist_watches: Vector[Ustring]
+    child_watches: Vector[Ustring]
+
+
+@record
+class SetWatches2:
+    relative_zxid: Long
+    data_watches: Vector[Ustring]
+    exist_watches: Vector[Ustring]
+    child_watches: Vector[Ustring]
+    persistent_watches: Vector[Ustring]
+    persistent_recursive_watches: Vector[Ustring]
+
+
+@record
+class RequestHeader:
+    xid: Int
+    type: Int
+
+
+@record
+class MultiHeader:
+    type: Int
+    done: Boolean
+    err: Int
+
+
+@record
+class AuthPacket:
+    type: Int
+    scheme: Ustring | None
+    auth: Buffer | None
+
+
+@record
+class ReplyHeader:
+    xid: Int
+    zxid: Long
+    err: Int
+
+
+@record
+class GetDataRequest:
+    path: Ustring
+    watch: Boolean
+
+
+@record
+class SetDataRequest:
+    path: Ustring | None
+    data: Buffer | None
+    version: Int
+
+
+@record
+class ReconfigRequest:
+    joining_servers: Ustring | None
+    leaving_servers: Ustring | None
+    new_members: Ustring | None
+    cur_config_id: Long
+
+
+@record
+class SetDataResponse:
+    stat: Stat
+
+
+@record
+class GetSASLRequest:
+    token: Buffer | None
+
+
+@record
+class SetSASLRequest:
+    token: Buffer | None
+
+
+@record
+class SetSASLResponse:
+    token: Buffer | None
+
+
+@record
+class CreateRequest:
+    path: Ustring | None
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    flags: Int
+
+
+@record
+class CreateTTLRequest:
+    path: Ustring | None
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    flags: Int
+    ttl: Long
+
+
+@record
+class DeleteContainerRequest:
+    """Not in ``zookeeper.jute``: DeleteContainerRequest.java."""
+
+    path: Ustring
+
+
+@record
+class DeleteRequest:
+    path: Ustring
+    version: Int
+
+
+@record
+class GetChildrenRequest:
+    path: Ustring
+    watch: Boolean
+
+
+@record
+class GetAllChildrenNumberRequest:
+    path: Ustring
+
+
+@record
+class GetChildren2Request:
+    path: Ustring
+    watch: Boolean
+
+
+@record
+class CheckVersionRequest:
+    path: Ustring
+    version: Int
+
+
+@record
+class SyncRequest:
+    path: Ustring | None
+
+
+@record
+class SyncResponse:
+    path: Ustring | None
+
+
+@record
+class GetACLRequest:
+    path: Ustring
+
+
+@record
+class SetACLRequest:
+    path: Ustring | None
+    acl: Vector[ACL] | None
+    version: Int
+
+
+@record
+class SetACLResponse:
+    stat: Stat
+
+
+@record
+class AddWatchRequest:
+    path: Ustring | None
+    mode: Int
+
+
+@record
+class WatcherEvent:
+    type: Int
+    state: Int
+    path: Ustring
+
+
+@record
+class ErrorResponse:
+    err: Int
+
+
+@record
+class CreateResponse:
+    path: Ustring
+
+
+@record
+class Create2Response:
+    path: Ustring
+    stat: Stat
+
+
+@record
+class ExistsRequest:
+    path: Ustring
+    watch: Boolean
+
+
+@record
+class ExistsResponse:
+    stat: Stat
+
+
+@record
+class GetDataResponse:
+    data: Buffer | None
+    stat: Stat
+
+
+@record
+class GetChildrenResponse:
+    children: Vector[Ustring]
+
+
+@record
+class GetAllChildrenNumberResponse:
+    total_number: Int
+
+
+@record
+class GetChildren2Response:
+    children: Vector[Ustring]
+    stat: Stat
+
+
+@record
+class GetACLResponse:
+    acl: Vector[ACL] | None
+    stat: Stat
+
+
+@record
+class CheckWatchesRequest:
+    path: Ustring | None
+    type: Int
+
+
+@record
+class RemoveWatchesRequest:
+    path: Ustring | None
+    type: Int
+
+
+@record
+class GetEphemeralsRequest:
+    prefix_path: Ustring | None
+
+
+@record
+class GetEphemeralsResponse:
+    ephemerals: Vector[Ustring]
+
+
+@record
+class WhoAmIResponse:
+    client_info: Vector[ClientInfo]
+
+
+# -- txn ---------------------------------------------------------------------------------------------------------------
+# Transactions in the log and in proposals, in the order of `org.apache.zookeeper.txn`.
+
+
+@record
+class TxnDigest:
+    version: Int
+    tree_digest: Long
+
+
+@record
+class TxnHeader:
+    client_id: Long
+    cxid: Int
+    zxid: Long
+    time: Long
+    type: Int
+
+
+@record
+class CreateTxnV0:
+    path: Ustring
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    ephemeral: Boolean
+
+
+@record
+class CreateTxn:
+    path: Ustring
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    ephemeral: Boolean
+    parent_cversion: Int
+
+
+@record
+class CreateTTLTxn:
+    path: Ustring
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    parent_cversion: Int
+    ttl: Long
+
+
+@record
+class CreateContainerTxn:
+    path: Ustring
+    data: Buffer | None
+    acl: Vector[ACL] | None
+    parent_cversion: Int
+
+
+@record
+class DeleteTxn:
+    path: Ustring
+
+
+@record
+class SetDataTxn:
+    path: Ustring
+    data: Buffer | None
+    version: Int
+
+
+@record
+class CheckVersionTxn:
+    path: Ustring
+    version: Int
+
+
+@record
+class SetACLTxn:
+    path: Ustring
+    acl: Vector[ACL] | None
+    version: Int
+
+
+@record
+class CreateSessionTxn:
+    timeout: Int
+
+
+@record
+class CloseSessionTxn:
+    paths_to_delete: Vector[Ustring]
+
+
+@record
+class ErrorTxn:
+    err: Int
+
+
+@record
+class Txn:
+    type: Int
+    data: Buffer | None
+
+
+@record
+class MultiTxn:
+    txns: Vector[Txn]
+
+
+# -- quorum ------------------------------------------------------------------------------------------------------------
+# The messages between the servers of an ensemble, as in `org.apache.zookeeper.server.quorum`.
+
+
+@record
+class LearnerInfo:
+    serverid: Long
+    protocol_version: Int
+    config_version: Long
+
+
+@record
+class QuorumPacket:
+    type: Int
+    zxid: Long
+    data: Buffer | None
+    authinfo: Vector[Id] | None
+
+
+@record
+class QuorumAuthPacket:
+    magic: Long
+    status: Int
+    token: Buffer | None
+
+
+# -- persistence -------------------------------------------------------------------------------------------------------
+# The header of the files in the data directory, as in `org.apache.zookeeper.server.persistence`.
+
+
+@record
+class FileHeader:
+    magic: Int
+    version: Int
+    dbid: Long
