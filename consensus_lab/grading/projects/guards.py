@@ -237,9 +237,6 @@ def _modules_beside(submission: ModuleType) -> list[ModuleType]:
     return list(dict.fromkeys([submission, *own]))
 
 
-GUARDS: ContextVar[Guards] = ContextVar("guards", default=Guards(on=False))  # noqa: B039 - it watches nothing
-
-
 @contextmanager
 def guarding(submission: ModuleType | None, seconds: float = math.inf) -> Iterator[Guards]:
     """Guard this file while a test runs. Raises Refuted if a guard was broken, whatever else the test has found."""
@@ -561,3 +558,6 @@ def changes(name: str) -> Callable[[ast.AST], bool]:
         return is_stored or any(name_of(part) == name for changed in changed_by(node) for part in ast.walk(changed))
 
     return fits
+
+
+GUARDS: ContextVar[Guards] = ContextVar("guards", default=Guards(on=False))  # noqa: B039 - it watches nothing
