@@ -104,7 +104,7 @@ class OldNames:
         vars(module)["__getattr__"] = partial(_look_up, spec.name)
         if spec.submodule_search_locations is None and any(old.startswith(f"{spec.name}.") for old in moved()):
             module.__path__ = []  # a package has become one module, and Python looks for no parts of a plain module
-        spec.loader = self._of_file or self
+        spec.loader = self._of_file or cast(Any, self)
         return module
 
     def exec_module(self, module: ModuleType) -> None:

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.long
 LAYERS = (
     *("kernel", "protocols", "zookeeper", "sim", "net", "check", "check/fuzz", "scenarios"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "simulation", "serve")),
-    *("zookeeper/testing", "exit_codes"),
+    *("zookeeper/testing", "exit_codes", "presentation"),
     *("mutants", "grading", "analysis", "sweep", "tui", "site", "cli"),
 )
 
