@@ -4,7 +4,7 @@ Each class describes itself. All of this is optional, and no run depends on it:
 
 - ``key_fields = ("promised", "accepted")`` in a process or a message names its most important fields or properties. A
   picture shows them in short: ``promised 1.p2``, ``Accept 1.p1 red``. A message without `key_fields` shows all of its
-  fields; one with ``key_fields = ()`` shows only its name.
+  fields, except the last ones while they have their defaults; one with ``key_fields = ()`` shows only its name.
 - ``ctx.refuse("it promised 1.p2, which is higher")`` in a rule says why a message is refused.
 - `Process.waits_for` says whose answers the process waits for, as `Awaited`.
 - `Process.displays` offers panes of its own: a title for each, with an `Outline` (a tree) or a `Listing` (a text and
@@ -21,8 +21,8 @@ from itertools import combinations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.message import Address
-from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.message import Address, defaults_of
+from consensus_lab.kernel.notation import alike, render
 from consensus_lab.kernel.quorum import Majority, Quorum
 
 if TYPE_CHECKING:
@@ -119,12 +119,20 @@ def key_facts(message: Any) -> str:
         return brief(message)
     names = getattr(message, "key_fields", None)
     if names is None:
-        names = [field.name for field in fields(message)] if is_dataclass(message) else message._fields
+        names = _telling_fields(message) if is_dataclass(message) else message._fields
     parts = [_read(message, name) for name in names]
     shown = [(value, text) for value, text in parts if text != NOTHING]
     return " ".join(
         f"({text})" if len(shown) > 1 and is_dataclass(value) and " " in text else text for value, text in shown
     )
+
+
+def _telling_fields(message: Any) -> list[str]:
+    """All fields but the last ones that have their defaults, so that a new optional field changes no label."""
+    names, defaults = [field.name for field in fields(message)], defaults_of(type(message))
+    while len(names) > 1 and names[-1] in defaults and alike(getattr(message, names[-1]), defaults[names[-1]]):
+        names.pop()
+    return names
 
 
 def message_text(message: Any) -> str:

@@ -107,8 +107,8 @@ def test_equal_values_of_different_types_have_different_texts():
 
 
 def test_how_it_reads():
-    assert render(messages.Prepared("T1", "old", "T1")) == "Prepared(tx=T1, undo=old, redo=T1)"
-    assert render(messages.Yes("T1")) == "Yes(T1)"
+    assert render(Two(1, "a")) == "Two(left=1, right=a)"
+    assert render(One("T1")) == "One(T1)"
     assert render(Nothing()) == "Nothing()"
     assert render(frozenset({"p2", "p10", "p1"})) == "{p1, p10, p2}"
     assert render({"b": 1, "a": Colour.RED}) == "{a: Colour.RED, b: 1}"

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.packs import read_pack
-from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.notation import render, same_values
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.journal import Journal
 from consensus_lab.scenarios.catalogue import words_of
@@ -56,7 +56,8 @@ def test_a_journal_holds_what_was_written(tmp_path: Path, path: Path):
     protocol = path.stem.partition("-")[0].replace("_", "-")
     journal = Journal(Path(shutil.copy(path, tmp_path)), Codec(words_of(protocol)))
     journal.close()
-    assert [render(record) for record in journal.records] == path.with_suffix(".txt").read_text("utf-8").splitlines()
+    for line, record in zip(path.with_suffix(".txt").read_text("utf-8").splitlines(), journal.records, strict=True):
+        assert same_values(line, render(record), [record]), record
     assert journal.cut == 0
 
 

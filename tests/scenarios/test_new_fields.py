@@ -8,6 +8,7 @@ from typing import NamedTuple
 import pytest
 
 from consensus_lab.kernel import message
+from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.short_forms import means
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import MalformedError
@@ -103,6 +104,12 @@ class Pledge:
 def test_a_scenario_may_expect_a_mapping_of_messages_without_their_new_fields():
     assert means("{a1: Pledge(Round(1))}", {"a1": Pledge(Round(1))})
     assert not means("{a1: Pledge(Round(1))}", {"a1": Pledge(Round(2))})
+
+
+def test_a_label_leaves_out_the_last_fields_while_they_have_their_defaults():
+    assert message_text(Pledge(Round(1, 2))) == "Pledge 1.2"
+    assert message_text(Pledge(Round(1, 2), lease=5)) == "Pledge 1.2 5"
+    assert message_text(Pledge(Round(1, 2), seen=frozenset("a"))) == "Pledge 1.2 0 a"
 
 
 def test_a_journal_may_lack_the_last_fields_if_they_have_defaults():

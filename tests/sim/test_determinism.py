@@ -13,8 +13,8 @@ BARE = ("-S", "-s", "-B", "-W", "error")  # no site-packages, no files left, no 
 
 
 def held() -> str:
-    """The committed traces, as seeded.py prints them."""
-    return "".join(f"== {name}\n{(STORIES / f'{name}.txt').read_bytes().decode()}" for name in seeded.traces(7))
+    """The traces of this process, as seeded.py prints them. The first test holds them against the committed ones."""
+    return "".join(f"== {name}\n{text}" for name, text in seeded.traces(7).items())
 
 
 @pytest.mark.parametrize("name", sorted(seeded.traces(7)))

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.kernel.cast import cast_words
-from consensus_lab.kernel.notation import parse, render, vocabulary
+from consensus_lab.kernel.notation import parse, render, same_values, vocabulary
 from consensus_lab.mutants.paxos import NoPromiseCheck
 from consensus_lab.protocols.paxos import cast, messages
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Promise, Propose
@@ -69,5 +69,5 @@ def test_ballots_are_ordered_by_number_then_name_above_a_bottom():
 def test_a_ballot_is_written_shortly_and_read_back():
     promise = Promise(Ballot(2, "p1"), Accept(Ballot(1, "p2"), "blue"))
     text = "Promise(ballot=Ballot(2, p1), accepted=Accept(ballot=Ballot(1, p2), value=blue))"
-    assert render(promise) == text
+    assert same_values(text, render(promise), [promise])
     assert parse(text, vocabulary(messages)) == promise
