@@ -63,7 +63,7 @@ AIMED = {
     "race": "timers with a range fire at the same moment on several servers",
 }
 """The kinds that only runs in phases have: see `schedules` and `aimed`. They are not in MENU, which seeds draw from."""
-AMBUSHES = {
+COMBINED = {
     "crash-unwritten": "the first server that answers is cut off, and those that are still writing crash",
     "tear": "a server crashes between the records that one message made it write, and the sender is cut off",
     "cut-follower": "a server is cut off just when another server's message makes it write",
@@ -73,7 +73,7 @@ AMBUSHES = {
     "reset-writer": "the connections of a server break just when it sends what a client made it write",
     "reset-midway": "a connection breaks between two messages that a server has sent on it in one step",
 }
-"""More of them: see `ambushes`."""
+"""Aimed faults that strike several servers at once, or remember an earlier step."""
 PLOTS = {
     "outage": "a server is cut off in the middle of its work, for minutes or hours",
     "hand-over": "bare majorities take turns, and servers crash just when they have been synchronised",
@@ -88,12 +88,12 @@ PLOTS = {
     "sleeper": "a paused leader wakes up after it was replaced, and reaches only a server that has just restarted",
 }
 """Whole chains of faults, of which a seed plays at most one: see `plots`."""
-KINDS = MENU | AIMED | AMBUSHES | PLOTS
+KINDS = MENU | AIMED | COMBINED | PLOTS
 """Every kind of fault, with what it does."""
 IS_A = {
     **dict.fromkeys(("cut-writer", "cut-answerer", "cut-announcer", "cut-starter", "hold"), "partition"),
     **dict.fromkeys(("crash-writer", "crash-sender"), "crash"),
-    **dict.fromkeys(AMBUSHES | PLOTS, "partition"),
+    **dict.fromkeys(COMBINED | PLOTS, "partition"),
     "crash-voter": "crash",
     "echo": "duplication",
     "reach": "cut",
@@ -111,16 +111,7 @@ OF_CONNECTIONS = frozenset({"reset", "half-open"})
 OF_DISKS = frozenset({"slow-disk", "disk-error", "lazy-disk", "cut-writer", "cut-starter", "crash-writer", "echo"})
 RECURRING = ("crash", "leader", "rolling", "power", "pause", "cut", "partition", "swizzle", "reset", "half-open")
 """Kinds that happen at random moments, not to a message, a write or a whole run."""
-REACTIONS: tuple[str, ...] = (
-    "cut-writer",
-    "cut-answerer",
-    "cut-announcer",
-    "cut-starter",
-    "crash-writer",
-    "crash-sender",
-    "echo",
-)
-REACTIONS += tuple(AMBUSHES | PLOTS)
+REACTIONS = (*(kind for kind in AIMED if kind.startswith(("cut-", "crash-"))), "echo", *COMBINED, *PLOTS)
 """Kinds that follow from what a server has just done."""
 COUNTED = ("loss", "duplication", "delay", "late", "disk-error", *RECURRING)
 """Kinds that can be counted. The others only make a seed slow."""

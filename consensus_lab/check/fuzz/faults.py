@@ -14,7 +14,7 @@ from consensus_lab.check.fuzz.fault_profile import Rate
 from consensus_lab.check.fuzz.network import ConnectionRun
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.kernel import Address
-from consensus_lab.sim import Choice, Cut, Heal, Partition, Pause, Reset
+from consensus_lab.sim import Choice, Partition
 from consensus_lab.sim.network import Link
 
 
@@ -24,29 +24,19 @@ def start_faults(run: Run) -> None:
         run.crash(me, "late")
         run.claims.check()
     for kind, rate in run.profile.rates.items():
-        RecurringFault(kind, rate).schedule(run)
+        _schedule_next(run, kind, rate)
 
 
-class RecurringFault:
-    """A kind of fault that happens several times."""
+def _schedule_next(run: Run, kind: str, rate: Rate) -> None:
+    """Draw the next time of a kind of fault that happens several times, if any are left."""
 
-    def __init__(self, kind: str, rate: Rate) -> None:
-        self.kind = kind
-        self.gap = rate.gap
-        self.left = rate.times
+    def happen(run: Run, left: int) -> None:
+        if run.faulty:
+            INJECT[kind](run)
+            _schedule_next(run, kind, Rate(rate.gap, left))
 
-    def schedule(self, run: Run) -> None:
-        """Draw the next time, if any are left."""
-        if self.left:
-            self.left -= 1
-            run.schedule(happen, self, self.gap // 2 + (run.bits() * self.gap >> 32))
-
-
-def happen(run: Run, fault: RecurringFault) -> None:
-    """The fault happens, and its next time is drawn."""
-    if run.faulty:
-        INJECT[fault.kind](run)
-        fault.schedule(run)
+    if rate.times:
+        run.schedule(happen, rate.times - 1, rate.gap // 2 + run.below(rate.gap))
 
 
 # -- nodes ------------------------------------------------------------------------------------------------------------
@@ -59,13 +49,16 @@ def crash(run: Run) -> None:
 
 def crash_leader(run: Run) -> None:
     """Crash one of the nodes that consider themselves leader."""
-    processes = {me: run.states[me].process for me in run.servers}
-    crash_one(run, [me for me, process in processes.items() if process and process.leads], "leader")
+    crash_one(run, leaders(run, run.servers), "leader")
+
+
+def leaders(run: Run, servers: Iterable[Address]) -> list[Address]:
+    return [me for me in servers if getattr(run.states[me].process, "leads", False)]
 
 
 def servers_up(run: Run) -> list[Address]:
     """The nodes that can crash: no fault stops a client."""
-    return [me for me in run.servers if run.states[me].process is not None]
+    return [me for me in run.servers if run.is_up(me)]
 
 
 def crash_one(run: Run, nodes: Sequence[Address], kind: str) -> None:
@@ -98,8 +91,7 @@ def pause(run: Run) -> None:
     running = [me for me in run.servers if me not in run.absent]
     if running:
         me = running[run.below(len(running))]
-        run.inject("pause", Pause, [(me,)])
-        run.absent.add(me)
+        run.pause("pause", [me])
         run.schedule(Run.resume, me, run.outage())
 
 
@@ -115,25 +107,8 @@ def cut(run: Run) -> None:
 
 def cut_links(run: Run, kind: str, links: Sequence[Link]) -> None:
     """Cut those of these links that are not cut yet, for a while."""
-    cut_now = not_cut(run, links)[: run.profile.most_faults - run.faults]
-    if cut_now:
-        run.inject(kind, Cut, cut_now)
-        run.cuts.update(cut_now)
-    run.schedule(heal, cut_now, run.outage())
-
-
-def not_cut(run: Run, links: Sequence[Link]) -> Sequence[Link]:
-    """Those of these links that are not cut."""
-    return links if run.cuts.isdisjoint(links) else [link for link in links if link not in run.cuts]
-
-
-def heal(run: Run, links: Sequence[Link]) -> None:
-    """Repair those of these links that are still cut."""
-    healed = links if run.cuts.issuperset(links) else [link for link in links if link in run.cuts]
-    if healed:
-        run.record(Heal, healed)
-        run.cuts.difference_update(healed)
-        run.links_healed(healed)
+    working = [link for link in links if link not in run.cuts]
+    run.schedule(Run.heal, run.cut(kind, working[: run.profile.most_faults - run.faults]), run.outage())
 
 
 def partition(run: Run) -> None:
@@ -148,12 +123,13 @@ def partition(run: Run) -> None:
         size = 1 if shape == 0 else 1 + run.below(len(nodes) - 1)
         cut_now = separate(run, "partition", nodes[:size], nodes[size:])
         if cut_now:
-            run.schedule(heal, cut_now, run.outage())
+            run.schedule(Run.heal, cut_now, run.outage())
 
 
 def separate(run: Run, kind: str, side: Sequence[Address], others: Sequence[Address]) -> Sequence[Link]:
     """Cut all links between two groups. Returns those that were not cut before."""
-    cut_now = not_cut(run, [(a, b) for a in side for b in others] + [(b, a) for a in side for b in others])
+    links = [(a, b) for a in side for b in others] + [(b, a) for a in side for b in others]
+    cut_now = [link for link in links if link not in run.cuts]
     if cut_now:
         run.inject(kind, _partition, [(side, others)])
         run.cuts.update(cut_now)
@@ -200,18 +176,17 @@ class Swizzle:
         self._separated.discard(me)
         back = sorted([link for link in self._cut if self._separated.isdisjoint(link)])
         self._cut.difference_update(back)
-        heal(run, back)
+        run.heal(back)
 
 
 def reset(run: Run, kind: str = "reset") -> None:
     """Lose the connection of any two nodes that are up. If it is half-open, one learns of that only after a while."""
-    up = [me for me, state in run.states.items() if state.process is not None]
+    up = [me for me in run.states if run.is_up(me)]
     if len(up) > 1 and isinstance(run, ConnectionRun):
         a, b = shuffled(up, run)[:2]
         if kind == "half-open":
             cut_links(run, "", [(a, b)])
-        run.inject(kind, Reset, [(a, b)])
-        run.lose_connection(a, b)
+        run.reset(kind, a, b)
 
 
 def shuffled(addresses: Iterable[Address], run: Run) -> list[Address]:

@@ -71,6 +71,6 @@ class NodesInPlace(NodeEngine):
         else:
             return super().step(before, event, journal)
         had_work, before.unwritten = bool(before.unwritten), len(node.unwritten)
-        sent, timers_set, stopped, decided, deeds = self._performed(node.me, free, timers) if free else NOTHING
+        sent, timers_set, stopped, decided, activity = self._performed(node.me, free, timers) if free else NOTHING
         disk, written = bool(before.unwritten) - had_work, self._items(records) if records else ()
-        return tuple.__new__(Step, (before, sent, timers_set, stopped, disk, written, decided, deeds))
+        return tuple.__new__(Step, (before, sent, timers_set, stopped, disk, written, decided, activity))

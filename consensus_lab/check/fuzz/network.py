@@ -9,7 +9,7 @@ from typing import Any
 from consensus_lab.check.fuzz.events import Delivery
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.kernel import Address, Cast, Disconnected, Links
-from consensus_lab.sim import Delay, Drop, Duplicate
+from consensus_lab.sim import Delay, Drop, Duplicate, Reset
 from consensus_lab.sim.network import Link
 
 DELAY = 1_000_000
@@ -30,7 +30,7 @@ class DatagramRun(Run):
         loss, duplication, delay, most = profile.loss, profile.duplication, profile.delay, profile.most_faults
         self.pending += len(messages)
         if profile.unheard and messages and messages[0].sender not in self.servers:
-            messages = self._heard(messages)
+            messages = [request for request in messages if self._is_heard(request)]
         for message in messages:
             late = 0
             if loss and bits() < loss and self.faults < most:
@@ -45,15 +45,11 @@ class DatagramRun(Run):
                 late = DELAY
             self.schedule_arrival(arrive, message, profile.latency, late)
 
-    def _heard(self, requests: Sequence[Delivery]) -> Sequence[Delivery]:
-        """Lose some of a client's messages. Returns the others."""
-        heard = []
-        for request in requests:
-            if self.bits() < self.profile.unheard:
-                self._lose(request, "reach")
-            else:
-                heard.append(request)
-        return heard
+    def _is_heard(self, request: Delivery) -> bool:
+        """Lose some of a client's messages."""
+        if is_lost := self.bits() < self.profile.unheard:
+            self._lose(request, "reach")
+        return not is_lost
 
     def _lose(self, message: Delivery, kind: str) -> None:
         self.pending -= 1
@@ -77,12 +73,6 @@ class DatagramRun(Run):
             self.pending -= 1
             self.take(to, message)
 
-    def node_crashed(self, me: Address) -> None:
-        """Messages on their way are lost when they arrive."""
-
-    def node_resumed(self, me: Address) -> None:
-        """`Run` has kept the messages that arrived."""
-
     def links_healed(self, links: Iterable[Link]) -> None:
         """Messages that arrived while the link was cut are lost. Those that were held arrive now, in any order."""
         for link in links if self._held else ():
@@ -91,10 +81,7 @@ class DatagramRun(Run):
 
 
 class ConnectionRun(Run):
-    """A run on `Links.FIFO`:
-
-    messages arrive once and in order. A lost connection loses all messages in flight on it.
-    """
+    """A run on `Links.FIFO`: messages arrive once and in order. A lost connection loses all in flight on it."""
 
     def __init__(self, *given: Any, **named: Any) -> None:
         self._queues: defaultdict[Link, deque[Delivery]] = defaultdict(deque)
@@ -123,7 +110,12 @@ class ConnectionRun(Run):
         """The messages in flight on a link, the oldest first."""
         return list(self._queues.get(link, ()))
 
-    def lose_connection(self, a: Address, b: Address) -> None:
+    def reset(self, kind: str, a: Address, b: Address) -> None:
+        if self.is_up(a) and self.is_up(b):
+            self.inject(kind, Reset, [(a, b)])
+            self._lose_connection(a, b)
+
+    def _lose_connection(self, a: Address, b: Address) -> None:
         """Lose the connection between a and b with all messages in flight, and notify the nodes that are up."""
         for link in ((a, b), (b, a)):
             self.pending -= len(self._queues.get(link, ()))
@@ -138,7 +130,7 @@ class ConnectionRun(Run):
         self.pending -= len(self._queues.get(own, ()))
         self._queues[own] = deque()
         for peer in sorted(self.states.keys() - {me}):
-            self.lose_connection(me, peer)
+            self._lose_connection(me, peer)
 
     def links_healed(self, links: Iterable[Link]) -> None:
         for link in links:

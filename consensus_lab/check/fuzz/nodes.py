@@ -63,7 +63,7 @@ class NodeState(ObservedNode):
         self.unwritten = len(node.unwritten) if node else 0  # records that are not durable yet
 
 
-class Deeds(NamedTuple):
+class Activity(NamedTuple):
     """What a node has done in a step that aimed faults react to, and that costs are counted in."""
 
     records: int  # written to the journal, forced or not
@@ -81,11 +81,11 @@ class Step(NamedTuple):
     disk: int  # 1 if its disk has work from now on, -1 if it has none any more, 0 if nothing changed
     written: tuple[Item, ...]  # records that became durable
     decided: tuple[Item, ...]
-    deeds: Deeds | None = None  # None if it has neither written nor answered
+    activity: Activity | None = None  # None if it has neither written nor answered
 
 
-Performed = tuple[list[Delivery], tuple[TimerSetting, ...], tuple[Timeout, ...], tuple[Item, ...], Deeds | None]
-"""The parts of a `Step` that follow from the effects: sent, timers_set, timers_stopped, decided, deeds."""
+Performed = tuple[list[Delivery], tuple[TimerSetting, ...], tuple[Timeout, ...], tuple[Item, ...], Activity | None]
+"""The parts of a `Step` that follow from the effects: sent, timers_set, timers_stopped, decided, activity."""
 
 
 class Beginning(NamedTuple):
@@ -243,14 +243,14 @@ class NodeEngine:
     ) -> Step:
         """The step that leads to this node, with these effects free to happen and these records durable."""
         running = set(timers)
-        sent, timers_set, stopped, decided, deeds = self._performed(before.address, free, running)
+        sent, timers_set, stopped, decided, activity = self._performed(before.address, free, running)
         if node is None:
             stopped = tuple(before.timers)
         else:
             node.process = completed(node.process)
         after = self._state(before.address, node, frozenset(running))
         disk = bool(after.unwritten) - bool(before.unwritten)
-        return Step(after, sent, timers_set, stopped, disk, self._items(records), decided, deeds)
+        return Step(after, sent, timers_set, stopped, disk, self._items(records), decided, activity)
 
     def _items(self, records: Iterable[Any]) -> tuple[Item, ...]:
         return tuple([self._item(record, record) for record in records])
@@ -275,8 +275,8 @@ class NodeEngine:
                 records += 1
                 forced += type(effect) is Force
         timers_set, stopped = self._timers(me, timers, running) if timers else ((), ())
-        deeds = tuple.__new__(Deeds, (records, forced, answers)) if records or answers else None
-        return sent, timers_set, stopped, decided, deeds
+        activity = tuple.__new__(Activity, (records, forced, answers)) if records or answers else None
+        return sent, timers_set, stopped, decided, activity
 
     def _timers(
         self, me: Address, effects: Sequence[SetTimer | CancelTimer], running: set[Timeout]

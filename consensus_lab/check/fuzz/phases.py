@@ -15,7 +15,7 @@ from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, cast
 
-from consensus_lab.check.fuzz.ambushes import Ambusher
+from consensus_lab.check.fuzz.aimed import Nemesis
 from consensus_lab.check.fuzz.directed import Directed, Director
 from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import CALM, PLOTS
@@ -130,20 +130,21 @@ class Phases:
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
         if isinstance(self.schedule, Directed):
-            Director(run, self._ask).play(self.schedule)
+            director = Director(run, self._ask)
+            director.play(self.schedule.plot(director), self.schedule.most_events)
             return
+        nemesis = Nemesis(run, plan.often)
         if plots := [kind for kind in plan.profile.kinds if kind in PLOTS]:
-            Plotter(run, plan.often, plots[run.below(len(plots))], self._ask_for).play(self.schedule)
+            Plotter(nemesis, plots[run.below(len(plots))], self._ask, self._ask_for).play_own(self.schedule)
             return
-        adversary = Ambusher(run, plan.often)
-        run.watch = adversary.saw if adversary.kinds else None
+        run.watch = nemesis.saw if nemesis.kinds else None
         start_faults(run)
         run.schedule(self._keep_asking, MOST_REQUESTS, run.below(plan.pace))
         most = self.schedule.steps or self.schedule.most_events
         run.play_until(plan.duration, most)
         if run.events < most:
             run.now = max(run.now, plan.duration)
-        adversary.leave()
+        nemesis.leave()
 
     def _repair(self) -> None:
         """The timers stay skewed: a livelock that depends on who is quickest then goes on, and shows."""
@@ -152,7 +153,7 @@ class Phases:
         run.kept_down = self._minority() if self.plan.loses_a_minority else run.kept_down  # a plot may choose
         run.repair(replace(CALM, ranks=run.profile.ranks))
         for me in run.kept_down:
-            if run.states[me].process is not None:
+            if run.is_up(me):
                 run.crash(me, "")
                 run.claims.check()
         run.watch = self._count

@@ -1,37 +1,26 @@
-"""Plots: chains of faults in which each waits for the effect of the one before.
-
-The faults of `aimed` and `ambushes` strike independently, so a bug that needs five of them in one order is met once in
-thousands of seeds. A plot fixes the order, and leaves only the servers and the details to chance. It, too, knows no
-message, record or field: it sees who leads, writes and announces something.
-
-A plot is a generator, named after its kind, that yields what it waits for. Every wait has a deadline, so a design that
-the plot does not fit just gets other faults. The plot makes its own requests, and the run's faults end when it does.
-"""
+"""The plots that suit any cast."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import replace
 from itertools import chain, takewhile
-from typing import NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_message
-from consensus_lab.check.fuzz.aimed import MOMENT
-from consensus_lab.check.fuzz.ambushes import Ambusher
+from consensus_lab.check.fuzz.aimed import MOMENT, Nemesis
+from consensus_lab.check.fuzz.directed import DAY, ELECTION, HOP, Director, Plot, Wait
 from consensus_lab.check.fuzz.events import Delivery, Event, disk_sync
 from consensus_lab.check.fuzz.fault_profile import QUANTILES
-from consensus_lab.check.fuzz.faults import heal, not_cut, servers_up, shuffled, start_faults
+from consensus_lab.check.fuzz.faults import start_faults
 from consensus_lab.check.fuzz.nodes import Step
 from consensus_lab.check.fuzz.schedules import Schedule
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.kernel import Address, Links
-from consensus_lab.sim import Cut, Pause
+from consensus_lab.kernel.service import Asked
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
 
-HOP, ELECTION, DAY = 0.025, 3.0, 86_400.0
-"""Seconds: for a message and a write, for a change of the leader, and for the longest outage."""
 OUTAGE_EVENTS = 4_000
 """An outage ends after so many events, unless the schedule has its own `steps`."""
 BACKLOG = 250
@@ -39,54 +28,51 @@ BACKLOG = 250
 IDLE_DISK = (microseconds(ELECTION),) * QUANTILES
 
 
-class Wait(NamedTuple):
-    seconds: float  # at most
-    until: Callable[[], object] = bool  # asked after every event
+class Plotter(Director):
+    """Has a plot for each kind in `PLOTS`, named after it. The seed's aimed faults strike meanwhile.
 
+    `ask_for(reads)` gives a request to an idle client: a write, or a read if the service has any.
+    """
 
-Plot = Iterator[Wait]
-
-
-class Plotter(Ambusher):
-    """`ask(reads)` gives a request to an idle client: a write, or a read if the service has any."""
-
-    def __init__(self, run: Run, often: int, kind: str, ask: Callable[[bool], None]) -> None:
-        super().__init__(run, often)
-        self.kind, self.ask = kind, ask
-        self._deeds: Counter[tuple[Address, str]] = Counter()
+    def __init__(
+        self, nemesis: Nemesis, kind: str, ask: Callable[[Asked], None], ask_for: Callable[[bool], None]
+    ) -> None:
+        super().__init__(nemesis.run, ask)
+        self.nemesis, self.kind, self.ask_for = nemesis, kind, ask_for
+        self._counts: Counter[tuple[Address, str]] = Counter()
         self._announced: set[Hashable] = set()
         self._writing: set[Address] = set()
 
-    def play(self, schedule: Schedule) -> None:
+    def play_own(self, schedule: Schedule) -> None:
         run, plot = self.run, getattr(self, f"_{self.kind.replace('-', '_')}")
         most = schedule.steps or (OUTAGE_EVENTS if self.kind == "outage" else schedule.most_events)
         run.watch, run.profile = self.saw, replace(run.profile, disk=IDLE_DISK)
         start_faults(run)
-        for seconds, until in takewhile(lambda _: run.events < most, plot()):
-            run.claims.check()
-            deadline = run.now + microseconds(seconds)
-            while run.events < most and not until():
-                if not run.advance(deadline):
-                    run.now = deadline if run.next_due() else run.now
-                    break
+        self.play(takewhile(lambda _: run.events < most, plot()), most)
         self._keep_from_itself()
         run.claims.check()
-        self._repair(sorted(run.cuts))
-        self.leave()
+        self.nemesis.repair(sorted(run.cuts))
+        self.nemesis.leave()
         for me in run.servers:
             run.schedule(Run.sync, me, 0)
 
+    def _goes_on_after(self, wait: Wait, deadline: int, is_spent: bool) -> bool:
+        """Always, so a design that the plot does not fit just gets other faults. An idle cast's time stands still."""
+        if not is_spent and self.run.next_due():
+            self.run.now = deadline
+        return True
+
     def saw(self, me: Address, event: Event, step: Step) -> None:
-        super().saw(me, event, step)
-        deeds, node = self._deeds, step.after.node
+        self.nemesis.saw(me, event, step)
+        counts, node = self._counts, step.after.node
         if isinstance(event, Delivery):
-            deeds[me, event.sender] += 1
-        deeds[me, "writes"] += bool(step.written or (step.deeds and step.deeds.records))
-        deeds[me, "sends"] += bool(step.sent)
+            counts[me, event.sender] += 1
+        counts[me, "writes"] += bool(step.written or (step.activity and step.activity.records))
+        counts[me, "sends"] += bool(step.sent)
         if step.decided:
             values = {freeze_message(each.value) for _, each in step.decided}
-            deeds[me, "announces"] += 1
-            deeds[me, "is first"] += not values <= self._announced
+            counts[me, "announces"] += 1
+            counts[me, "is first"] += not values <= self._announced
             self._announced |= values
         if node is not None and node.held and me not in self._writing:
             self._writing.add(me)
@@ -103,38 +89,34 @@ class Plotter(Ambusher):
         if node is not None and node.held and me not in run.absent:
             run.take(me, disk_sync(me, node.held[0][0] - node.synced))
 
-    def _next(self, deed: str, nodes: Sequence[Address], times: int = 1, seconds: float = ELECTION) -> Wait:
+    def _next(self, action: str, nodes: Sequence[Address], times: int = 1, seconds: float = ELECTION) -> Wait:
         """Until these nodes have done this so many more times. An address stands for getting a message from there."""
-        keys, count = [(me, deed) for me in nodes], self._deeds.__getitem__
+        keys, count = [(me, action) for me in nodes], self._counts.__getitem__
         goal = sum(map(count, keys)) + times
         return Wait(seconds, lambda: sum(map(count, keys)) >= goal)
 
-    def _leaders(self, group: Sequence[Address]) -> list[Address]:
-        return [me for me in group if (process := self.run.states[me].process) is not None and process.leads]
-
     def _leader(self, group: Sequence[Address]) -> Address:
-        return (self._leaders(group) or group)[0]
+        return (self.leaders(group) or group)[0]
 
     def _others(self, *these: Address) -> list[Address]:
-        return shuffled([me for me in self.run.servers if me not in these], self.run)
+        return self.shuffled([me for me in self.servers if me not in these])
 
     def _majority(self, *first: Address) -> list[Address]:
-        return [*first, *self._others(*first)][: len(self.run.servers) // 2 + 1]
+        return [*first, *self._others(*first)][: len(self.servers) // 2 + 1]
 
     def _successors(self, group: Sequence[Address], lost: Address) -> list[Address]:
         """A majority without this server, that shares as few servers with the group as it can."""
         return self._majority(*sorted(self._others(lost), key=group.__contains__))
 
     def _apart(self, group: Sequence[Address]) -> None:
-        self._cut_only(self.kind, group, self._others(*group))
+        self.nemesis.cut_only(self.kind, group, self._others(*group))
 
     def _hold(self, links: Sequence[Link]) -> None:
-        self.run.inject(self.kind, Cut, not_cut(self.run, links))
-        self.run.cuts.update(links)
+        self.run.cut(self.kind, links)
 
     def _keep_from_itself(self, servers: Sequence[Address] = ()) -> None:
         """Only these servers' messages to themselves wait. In the trail they are just late: no such link can be cut."""
-        run, own = self.run, [(me, me) for me in self.run.servers]
+        run, own = self.run, [(me, me) for me in self.servers]
         run.cuts.difference_update(own)
         run.cuts.update((me, me) for me in servers if run.cast.links is Links.FIFO)
         run.links_healed(own)
@@ -142,17 +124,17 @@ class Plotter(Ambusher):
     def _elect(self, group: Sequence[Address]) -> Plot:
         """Only this group is connected. Reads arrive from the moment at which one of it leads."""
         self._apart(group)
-        yield Wait(ELECTION, lambda: self._leaders(group))
+        yield Wait(ELECTION, lambda: self.leaders(group))
         if not self.run.below(4):  # its first messages are lost, so a read can overtake them
-            self._reset(self.run, (self._leader(group), self._others(self._leader(group)), self.kind))
+            self.nemesis.reset(self.run, (self._leader(group), self._others(self._leader(group)), self.kind))
         for hops in range(3):
-            self.run.schedule(lambda run, reads: self.ask(reads), True, microseconds(hops * HOP))
+            self.run.schedule(lambda run, reads: self.ask_for(reads), True, microseconds(hops * HOP))
 
     def _commit(self, group: Sequence[Address], entries: int) -> Plot:
         """It ends at the moment at which one server alone knows that the last entry is committed."""
         for _ in range(entries):
             yield Wait(3 * HOP)
-            self.ask(False)
+            self.ask_for(False)
             yield self._next("is first", group)
 
     def _reign(self, group: Sequence[Address], entries: int) -> Plot:
@@ -161,14 +143,14 @@ class Plotter(Ambusher):
     def _propose(self, entries: int, *cut_off: Address) -> Plot:
         self._apart(cut_off)
         for _ in range(entries):
-            self.ask(False)
+            self.ask_for(False)
         yield Wait(2 * HOP)
 
     def _lose_memory(self, servers: Sequence[Address], one_in: int = 3) -> None:
         """Those restart that have something to lose, and now and then another."""
         run = self.run
         for me in servers:
-            if me in servers_up(run) and (run.states[me].unwritten or not run.below(one_in)):
+            if run.is_up(me) and (run.states[me].unwritten or not run.below(one_in)):
                 run.crash_keeping(me, run.below(run.states[me].unwritten) * run.below(2), False, self.kind, MOMENT)
                 run.claims.check()
 
@@ -186,7 +168,7 @@ class Plotter(Ambusher):
         yield from self._propose(1, *side)
         self._lose_memory(run.servers)
         for pause in range(1, 300) if run.cast.clients else ():
-            self.ask(pause % 3 == 0)
+            self.ask_for(pause % 3 == 0)
             yield Wait(pause / 10)
         yield Wait(DAY)
 
@@ -199,24 +181,24 @@ class Plotter(Ambusher):
         run = self.run
         yield from self._reign(run.servers, 1) if run.cast.clients else [self._next("announces", run.servers, 2)]
         self._hold([(me, other) for me in run.servers for other in run.servers if me != other])
-        self._lose_memory(self._leaders(run.servers), 1)  # a leader that stays in office would spare them an election
+        self._lose_memory(self.leaders(run.servers), 1)  # a leader that stays in office would spare them an election
         last = run.events + (OUTAGE_EVENTS // 2 if run.cast.clients else run.below(100))
         yield Wait(DAY, lambda: run.events >= last)
         yield Wait(HOP)  # what it has just sent is lost, too
 
     def _backlog(self) -> Plot:
         """A follower misses so many entries that one step for each heartbeat is too slow to catch up."""
-        yield from self._reign(self.run.servers, 1)
-        self._apart(self._others(self._leader(self.run.servers))[:1])
+        yield from self._reign(self.servers, 1)
+        self._apart(self._others(self._leader(self.servers))[:1])
         for _ in range(BACKLOG):
-            self.ask(False)
+            self.ask_for(False)
             yield Wait(HOP)
 
     def _old_orders(self) -> Plot:
         """A former leader's entries arrive when its successor is lost, too. Those who look for a leader must refuse."""
-        yield from self._reign(self.run.servers, 1)
+        yield from self._reign(self.servers, 1)
         yield Wait(HOP)  # its commit arrives, so the first message that is held carries an entry
-        yield from self._propose(2, old := self._leader(self.run.servers))
+        yield from self._propose(2, old := self._leader(self.servers))
         yield from self._reign(group := self._majority(*self._others(old)), 2)
         second = self._leader(group)
         self._hold([link for me in self._others(second) for link in ((me, second), (second, me))])
@@ -232,9 +214,7 @@ class Plotter(Ambusher):
         run = self.run
         yield from self._reign(run.servers, 2)
         yield from self._propose(1, old := self._leader(run.servers))
-        if old not in run.absent:
-            run.inject(self.kind, Pause, [(old,)])
-            run.absent.add(old)
+        run.pause(self.kind, [old])
         self._hold([(client, old) for client in run.cast.clients])  # its log stays shorter than the successor's
         late = self._others(old, *(voters := self._majority(*self._others(old))))[:1]
         if late and late[0] not in run.absent:  # if it stayed up, it would stand for election and write that down
@@ -274,7 +254,7 @@ class Plotter(Ambusher):
         """The voters of the first leader restart before it has committed anything, and elect a second one."""
         run = self.run
         yield self._next("sends", run.servers)
-        yield from self._elect(group := self._majority(max(run.servers, key=lambda me: self._deeds[me, "sends"])))
+        yield from self._elect(group := self._majority(max(run.servers, key=lambda me: self._counts[me, "sends"])))
         yield self._next("writes", [first := self._leader(group)], run.below(5), 8 * HOP)
         yield from self._propose(1, first)
         self._lose_memory([me for me in group if me != first], 1)
@@ -283,17 +263,17 @@ class Plotter(Ambusher):
 
     def _minorities(self) -> Plot:
         """The first candidate reaches one minority and then another. Their votes must not add up to a majority."""
-        run, few = self.run, max(0, len(self.run.servers) // 2 - 1)
+        run, few = self.run, max(0, len(self.servers) // 2 - 1)
         yield self._next("sends", run.servers)
-        others = self._others(first := max(run.servers, key=lambda me: self._deeds[me, "sends"]))
+        others = self._others(first := max(run.servers, key=lambda me: self._counts[me, "sends"]))
         yield from self._propose(0, first, *others[:few])
         yield from self._reign(rest := self._others(first, *others[few : 2 * few]) or [first], 2)
-        yield Wait(ELECTION / 3, lambda: self._leaders([first]))
+        yield Wait(ELECTION / 3, lambda: self.leaders([first]))
         yield from self._reign(self._successors(rest, self._leader(rest)), 2)
 
     def _few_copies(self) -> Plot:
         """A leader's entries reach only changing minorities, also in its second reign. It must not commit them."""
-        run, few = self.run, max(0, len(self.run.servers) // 2 - 1)
+        run, few = self.run, max(0, len(self.servers) // 2 - 1)
         yield from self._reign(run.servers, 2)
         others = self._others(first := self._leader(run.servers))
         yield from self._propose(1, first, *others[few : 2 * few])
@@ -318,7 +298,7 @@ class Plotter(Ambusher):
         self._keep_from_itself([old := self._leader(group)][: run.below(4)])
         yield from self._commit(group, 3 + run.below(2))
         yield from self._propose((1, 4)[run.below(2)], old)
-        self._crash(run, (old, self.kind))
+        self.nemesis.crash(run, (old, self.kind))
         self._keep_from_itself()
         yield from self._reign(group := self._successors(group, old), 2 * run.below(2))
         yield from self._propose(run.below(3), leader := self._leader(group))
@@ -327,7 +307,7 @@ class Plotter(Ambusher):
         yield early[run.below(2)] if run.below(2) else self._next("announces", [old])
         self._hold(last := [(leader, old)])
         yield Wait(0 if old in self._writing else HOP)  # it crashes in a write, or after its acknowledgement
-        heal(run, last)
+        run.heal(last)
         self._lose_memory([old], 1)
         if run.below(2):  # otherwise it stays, and must notice what the other has lost
             yield from self._reign(self._successors(group, leader), 2)
@@ -347,19 +327,19 @@ class Plotter(Ambusher):
         yield from self._propose(2 + run.below(3))
         self._hold([(leader, me) for me in rest])
         if has_gap:
-            self._reset(run, (leader, [late], self.kind))
-            heal(run, [there, back])
+            self.nemesis.reset(run, (leader, [late], self.kind))
+            run.heal([there, back])
             yield Wait(HOP)  # both hear of the broken connection
         self._hold([back])
         self._keep_from_itself([late])
         yield from self._propose(2)
         for _ in range(1 + run.below(4) // 3):  # its answers arrive one by one
-            heal(run, [back])
+            run.heal([back])
             yield self._next(late, [leader], 1, HOP)
             self._hold([back])
-        heal(run, [(me, leader) for me in rest])
+        run.heal([(me, leader) for me in rest])
         yield Wait(3 * HOP)
-        heal(run, [back])
+        run.heal([back])
         yield self._next("writes", [late], 2 * (1 + run.below(4) // 3), 8 * HOP)
         self._hold([there])
         yield Wait(HOP)

@@ -113,7 +113,7 @@ AIMED_MIXES = (
     Mix.of("race partition hold", "loss reset delay crash-writer"),
     Mix.of("cut-announcer lazy-disk", "cut-writer crash-sender crash-writer"),
 )
-AMBUSH_MIXES = (
+COMBINED_MIXES = (
     Mix.of("crash-unwritten slow-disk"),  # an acknowledgement leaves before its record is on disk
     Mix.of("tear cut-answerer lazy-disk", "leader"),  # records are written in the wrong order
     Mix.of("cut-starter cut-winner crash-voter", "cut-answerer"),  # two leaders of one round
@@ -136,11 +136,11 @@ SCHEDULES: Mapping[str, Schedule] = {
         Schedule("crashes", "servers crash, and their disks lose what was not forced", CRASHES),
         Schedule("partitions", "the network splits, and holds messages back", (PARTITIONS,)),
         Schedule("aimed", "faults that react to what a server has just written or answered", AIMED_MIXES),
-        Schedule("ambush", "aimed faults that strike a leader and its voters together", AMBUSH_MIXES),
+        Schedule("ambush", "aimed faults that strike a leader and its voters together", COMBINED_MIXES),
         Schedule(
             "mixed",
             "all of these, alone and together",
-            (*AIMED_MIXES, LOSS, *CRASHES, PARTITIONS, ANY, ANY, *AMBUSH_MIXES),
+            (*AIMED_MIXES, LOSS, *CRASHES, PARTITIONS, ANY, ANY, *COMBINED_MIXES),
         ),
     )
 }

@@ -29,7 +29,7 @@ from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex, Cla
 from consensus_lab.check.incremental.observed import Item
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.sim import Choice, HealAll, Pick, Resume
+from consensus_lab.sim import Choice, Cut, Heal, HealAll, Pause, Pick, Resume
 from consensus_lab.sim.network import Link
 
 MOST_TIME_WITH_FAULTS = 10 * MICROSECOND
@@ -111,11 +111,14 @@ class Run(Agenda, ABC):
     def send(self, messages: Sequence[Delivery]) -> None:
         """Messages leave their sender."""
 
-    @abstractmethod
-    def node_crashed(self, me: Address) -> None: ...
+    def reset(self, kind: str, a: Address, b: Address) -> None:
+        """Break the connection of two nodes, if both are up. Datagrams have no connections."""
 
-    @abstractmethod
-    def node_resumed(self, me: Address) -> None: ...
+    def node_crashed(self, me: Address) -> None:
+        """Datagrams on their way to it are lost only when they arrive."""
+
+    def node_resumed(self, me: Address) -> None:
+        """Datagrams that arrived meanwhile have waited like its other events."""
 
     @abstractmethod
     def links_healed(self, links: Iterable[Link]) -> None: ...
@@ -196,9 +199,7 @@ class Run(Agenda, ABC):
         self.faulty = False
         self.profile = calm
         if self.cuts:
-            self.record(HealAll, [()])
-            healed, self.cuts = sorted(self.cuts), set()
-            self.links_healed(healed)
+            self.heal_all(sorted(self.cuts))
         for me in self.cast.addresses:
             self.restart(me)
             self.claims.check()
@@ -235,7 +236,7 @@ class Run(Agenda, ABC):
             self.trail.append(Pick(event.choice, self.now))
         journal = self.journals[me]
         step = self.nodes.step(self.states[me], event, journal)
-        after, sent, timers_set, timers_stopped, disk, written, decided, deeds = step
+        after, sent, timers_set, timers_stopped, disk, written, decided, activity = step
         self.events += 1
         self.states[me] = after
         if written:
@@ -247,8 +248,8 @@ class Run(Agenda, ABC):
             self.pending += disk
             if disk > 0:
                 self._start_sync(me)
-        if deeds and deeds.forced:
-            self._has_forced(me, deeds.forced)
+        if activity and activity.forced:
+            self._has_forced(me, activity.forced)
         if sent:
             self.messages += len(sent)
             self.last_lost = None
@@ -344,8 +345,9 @@ class Run(Agenda, ABC):
 
     def inject(self, kind: str, fault: Callable[..., Choice], abouts: Sequence[tuple[Any, ...]]) -> None:
         """Write down and count faults of a kind, one for each of these arguments. No kind: they follow from another."""
-        self.record(fault, abouts)
-        self.count_faults(kind, len(abouts))
+        if abouts:
+            self.record(fault, abouts)
+            self.count_faults(kind, len(abouts))
 
     def count_faults(self, kind: str, times: int) -> None:
         """Faults of this kind happen."""
@@ -353,6 +355,31 @@ class Run(Agenda, ABC):
             self.struck[kind] += times
         self.claims.faults_injected(times)
         self.faults += times
+
+    def cut(self, kind: str, links: Iterable[Link]) -> list[Link]:
+        """Cut those of these links that are not cut yet, and return them."""
+        working = [link for link in links if link not in self.cuts]
+        self.inject(kind, Cut, working)
+        self.cuts.update(working)
+        return working
+
+    def heal(self, links: Iterable[Link]) -> None:
+        """Repair those of these links that are still cut."""
+        if healed := [link for link in links if link in self.cuts]:
+            self.record(Heal, healed)
+            self.cuts.difference_update(healed)
+            self.links_healed(healed)
+
+    def heal_all(self, links: Sequence[Link]) -> None:
+        """Repair all cut links with one choice. `links` has them in the order in which their messages set out."""
+        self.record(HealAll, [()])
+        self.cuts.clear()
+        self.links_healed(links)
+
+    def pause(self, kind: str, nodes: Sequence[Address]) -> None:
+        """Pause those of these nodes that are running."""
+        self.inject(kind, Pause, [(me,) for me in nodes if me not in self.absent])
+        self.absent.update(nodes)
 
     def crash(self, me: Address, kind: str, down: int | None = None) -> int:
         """A node crashes, and restarts after the time that is returned: `down`, or a random one.
@@ -377,14 +404,17 @@ class Run(Agenda, ABC):
 
     def restart(self, me: Address) -> None:
         """Start a node again, unless it is up or kept down."""
-        if self.states[me].process is None and me not in self.kept_down:
+        if not self.is_up(me) and me not in self.kept_down:
             self.absent.discard(me)
             self.take(me, self.nodes.restarts[me])
             self._end_waiting(me)
 
+    def is_up(self, me: Address) -> bool:
+        return self.states[me].process is not None
+
     def resume(self, me: Address) -> None:
         """Let a node go on, if it is paused."""
-        if me in self.absent and self.states[me].process is not None:
+        if me in self.absent and self.is_up(me):
             self.record(Resume, [(me,)])
             self.absent.discard(me)
             self._end_waiting(me)

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, Mix, Schedule
+from consensus_lab.check.fuzz.directed import Directed, Wait
 from consensus_lab.check.fuzz.fault_profile import PLOTS
 from consensus_lab.kernel import Invariant
 from consensus_lab.protocols import replicated_log
@@ -38,3 +39,17 @@ def test_a_proposer_outlasts_an_outage_of_more_than_a_thousand_ballots():
     campaign = Campaign(cast_of("paxos", {}), tuple(PLOTS)[:5])  # with these, seed 7 is that outage
     assert campaign.run([7]) is None
     assert campaign.statistics.timeouts > 1024
+
+
+def test_a_cut_of_no_link_in_one_seed_hides_no_fault_in_the_next():
+    calm = Invariant("CALM", "", lambda view: None if view.undisturbed else "a fault has happened")
+    cast = replace(cast_of("two-phase-commit", {}), invariants=(calm,))
+    receivers = iter([(), (), cast.servers, cast.servers])  # a seed that fails is played twice
+
+    def plot(director):
+        director.cut(cast.servers, next(receivers))
+        yield Wait(0.01)
+
+    failure = Campaign(cast, (), schedule=Directed("", "", (Mix(),), plot=plot)).run([1, 1, 2])
+    assert failure is not None
+    assert failure.seed == 2
