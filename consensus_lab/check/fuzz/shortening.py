@@ -8,8 +8,9 @@ shortest run that fails: the checker's search finds that.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from consensus_lab.check.delta_debugging import halving, try_without_each
 from consensus_lab.check.fuzz.replay import Move, Moves, Player, changes_process
 from consensus_lab.kernel import Append, Decide, Force, Invariant
 from consensus_lab.sim import Crash, Deliver, Duplicate, Fire, Recover, Reset, Submit, Sync, World
@@ -58,12 +59,15 @@ class Shortener:
             self._leave_out(self._idle_steps())
             for groups in (self._nodes, self._requests, self._crashes):
                 self._leave_out_each(groups)
-            self._leave_out_stretches()
-            self._leave_out_steps()
+            for size in halving(lambda: len(self.run)):
+                if self._try_stretches(self._leave_out, size):
+                    self._leave_out(self._idle_steps())
+            self._try_stretches(self._leave_out_step, 1)
         return self.run
 
-    def _leave_out(self, gone: Places) -> bool:
+    def _leave_out(self, places: Iterable[int]) -> bool:
         """Try the run without these steps, and keep the result if it is shorter and still fails."""
+        gone = {place for place in places if place < len(self.run)}  # a success may have taken earlier steps with it
         if not gone or self.is_spent:
             return False
         shorter = self.player.without(self.run, gone)
@@ -80,24 +84,14 @@ class Shortener:
         while needed < len(left := list(groups())) and not self.is_spent:
             needed += not self._leave_out(left[-1 - needed])
 
-    def _leave_out_stretches(self) -> None:
-        """Halves, quarters and so on. From the end, because the steps before a stretch need not be played again."""
-        size = len(self.run) // 2
-        while size > 1:
-            before = len(self.run)
-            for end in range(len(self.run), 0, -size):
-                self._leave_out(set(range(max(end - size, 0), min(end, len(self.run)))))
-            if len(self.run) < before:
-                self._leave_out(self._idle_steps())
-            size = min(size, len(self.run)) // 2
+    def _try_stretches(self, leave_out: Callable[[Sequence[int]], bool], size: int) -> bool:
+        """From the end, because the steps before a stretch need not be played again."""
+        return try_without_each(range(len(self.run)), leave_out, size, from_the_end=True)
 
-    def _leave_out_steps(self) -> None:
-        """Try to remove each step with its effects. If that fails, remove only the step: another message may do."""
-        for place in reversed(range(len(self.run))):
-            if place < len(self.run):
-                thread = self._with_consequences({place})
-                if not self._leave_out(thread) and len(thread) > 1:
-                    self._leave_out({place})
+    def _leave_out_step(self, step: Sequence[int]) -> bool:
+        """Try to remove a step with its effects. If that fails, remove only the step: another message may do."""
+        thread = self._with_consequences({*step})
+        return self._leave_out(thread) or (len(thread) > 1 and self._leave_out(step))
 
     # -- what may be left out together --------------------------------------------------------------------------------
 

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
 
+from consensus_lab.check.delta_debugging import try_without_each
 from consensus_lab.check.fuzz.replay import Move, Moves, Player, steps_of
 from consensus_lab.check.fuzz.shortening import Shortener
 from consensus_lab.kernel import Address, Decide, Invariant, Links, Violation
@@ -104,10 +105,14 @@ class Waiter:
     def _with_fewer_down(self, run: Moves) -> Stall | None:
         """The stall of this run, with no node down that need not be."""
         down = self.down
-        for me in sorted(down):
-            before, self.down = self.down, self.down - {me}
-            if not self._is_stuck(run):
+
+        def leave_up(nodes: Sequence[Address]) -> bool:
+            before, self.down = self.down, self.down.difference(nodes)
+            if not (is_stuck := self._is_stuck(run)):
                 self.down = before
+            return is_stuck
+
+        try_without_each(sorted(down), leave_up)
         found = self.continued(run, MOST_EVENTS)
         if found is None and self.down != down:
             self.down = down

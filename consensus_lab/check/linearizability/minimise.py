@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, replace
 
+from consensus_lab.check.delta_debugging import halving, try_without_each
 from consensus_lab.check.linearizability.history import History, Moment, Operation
 from consensus_lab.check.linearizability.judge import PartVerdict
 from consensus_lab.check.linearizability.models import Model
@@ -79,14 +80,7 @@ def minimise(part: PartVerdict, model: Model, meter: Meter | None = None) -> Win
     """
     meter = meter or Meter(WHOLE)
     whole = Window(model, part.key, cut_off(part.operations, impossible_from(part, model)), (model.initial,))
-    minimiser = Minimiser(begun_late(whole, meter), meter)
-    size = len(minimiser.window.operations)
-    while size > 1:
-        minimiser.drop_runs(size)
-        size //= 2
-    while minimiser.drop_runs(1):  # without one operation, others may become unnecessary
-        pass
-    return minimiser.window
+    return _with_fewer_operations(begun_late(whole, meter), meter)
 
 
 def impossible_from(part: PartVerdict, model: Model) -> Moment:
@@ -159,27 +153,23 @@ def since_moment(operations: Sequence[Operation], moment: Moment) -> History:
     return (*early, *(operation for operation in operations if operation.called > moment))
 
 
-class Minimiser:
-    """Removes operations from a window while the rest still has no order."""
+def _with_fewer_operations(window: Window, meter: Meter) -> Window:
+    """Remove operations, or set them free, while the rest still has no order."""
+    earliest, observes = min(operation.called for operation in window.operations), window.model.observes
+    free = tuple(o for o in window.operations if o.returned is None and not observes(o))
+    window = replace(window, operations=tuple(o for o in window.operations if o.returned is not None), free=free)
 
-    def __init__(self, window: Window, meter: Meter) -> None:
-        self.meter = meter
-        self.earliest = min(operation.called for operation in window.operations)
-        free = (o for o in window.operations if o.returned is None and not window.model.observes(o))
-        bound = tuple(o for o in window.operations if o.returned is not None)
-        self.window = replace(window, operations=bound, free=tuple(free))
+    def leave_out(some: Sequence[Operation]) -> bool:
+        nonlocal window
+        bound = tuple(operation for operation in window.operations if operation not in some)
+        freed = (replace(operation.unanswered(), called=earliest) for operation in some if not observes(operation))
+        smaller = replace(window, operations=bound, free=(*window.free, *freed))
+        if still_fails := bool(bound) and smaller.has_no_order(meter):
+            window = smaller
+        return still_fails
 
-    def drop_runs(self, size: int) -> bool:
-        """Try to remove each group of this many operations, the earliest first. Returns whether that helped."""
-        before = self.window.operations
-        for run in [before[start : start + size] for start in range(0, len(before), size)]:
-            bound = tuple(operation for operation in self.window.operations if operation not in run)
-            freed = tuple(self.freed(operation) for operation in run if not self.window.model.observes(operation))
-            smaller = replace(self.window, operations=bound, free=(*self.window.free, *freed))
-            if bound and smaller.has_no_order(self.meter):
-                self.window = smaller
-        return len(self.window.operations) < len(before)
-
-    def freed(self, operation: Operation) -> Operation:
-        """The operation without conditions: it may take effect at any moment, or never, with any answer."""
-        return replace(operation.unanswered(), called=self.earliest)
+    for size in halving(lambda: len(window.operations)):
+        try_without_each(window.operations, leave_out, size)
+    while try_without_each(window.operations, leave_out):  # without one operation, others may become unnecessary
+        pass
+    return window
