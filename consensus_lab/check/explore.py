@@ -27,11 +27,10 @@ from consensus_lab.check.engine.depth_first import DepthFirst, Order, RandomWalk
 from consensus_lab.check.engine.kept import Aspects, repeats_left_out
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
-from consensus_lab.check.engine.search import INTERRUPT, Progress
+from consensus_lab.check.engine.search import INTERRUPT, Progress, Tell
 from consensus_lab.check.engine.select_engine import (
     Engine,
     Searching,
-    Tell,
     refuse_unless_there,
     run,
     run_to_its_end,
@@ -289,12 +288,8 @@ class Exploration:
         except StageFailed as missed:
             within = replace(self, bound=missed.stage.bound, stages=())
             return within._verdict(Sometimes(missed.stage.goal), missed.search, earlier)
-        search, found_out = self._run(
-            space,
-            partial(ClaimEvaluator, space, claim, aspects, self.prune, self.sees, learns=not self.reduction),
-            tell,
-            roots,
-        )
+        judge = partial(ClaimEvaluator, space, claim, aspects, self.prune, self.sees, learns=not self.reduction)
+        search, found_out = self._run(space, judge, tell, roots)
         verdict = self._verdict(claim, search, earlier)
         growing = suspects(space.locals) if verdict.stopped else ()
         checks = [claim.goal] if isinstance(claim, Sometimes) else [each.check for each in claim.invariants]
@@ -333,10 +328,7 @@ class Exploration:
             return settle(Ruling.FALSIFIED, progress=Progress(), story=tell_failure(self.cast, failure))
         except LimitReached as full:
             return settle(Ruling.UNDECIDED, progress=Progress(), stopped=str(full))
-        try:
-            search.run()
-        except KeyboardInterrupt:
-            search.stopped = INTERRUPT
+        run_to_its_end(search)
         if search.found is not None:
             story = tell_run(self.cast, claim, search.found, self.bound, native=self.native)
             broken = search.found.broken

@@ -14,8 +14,8 @@ from consensus_lab.check.claims import Predicate, Sometimes, in_words
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.kept import Aspects
-from consensus_lab.check.engine.search import Found, Search
-from consensus_lab.check.engine.select_engine import Tell, run_to_its_end
+from consensus_lab.check.engine.search import Found, Search, Tell
+from consensus_lab.check.engine.select_engine import run_to_its_end
 from consensus_lab.check.engine.state_space import Past, Space
 from consensus_lab.kernel import Cast, Decision
 from consensus_lab.sim import Choice, World
@@ -114,27 +114,17 @@ class GoalCollector:
 
 
 class EarlierStages:
-    """The stages before the last one:
-
-    where they lead, and by which choices. Each may search as many states as the budget allows.
-    """
+    """The stages before the last one: where they lead, and by which choices. Each has the whole budget of states."""
 
     def __init__(
-        self,
-        make: Callable[[Bound], Space],
-        budget: Budget,
-        aspects: Aspects,
-        tell: Tell,
-        beginning: Beginning,
+        self, make: Callable[[Bound], Space], budget: Budget, aspects: Aspects, tell: Tell, beginning: Beginning
     ) -> None:
         self._beginning = beginning
         self._make = make
         self._budget = budget
         self._aspects = aspects
         self._tell = tell
-        self._passed: list[
-            tuple[Search, dict[int, int]]
-        ] = []  # each stage, and the state from which each root of the next stage came
+        self._passed: list[tuple[Search, dict[int, int]]] = []  # each stage, and where each root of the next came from
 
     def roots(self, stages: Sequence[Stage], bound: Bound) -> tuple[Space, list[int]]:
         """The space of the last stage and the states in which it begins. Raises StageFailed if there are none."""

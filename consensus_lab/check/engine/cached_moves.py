@@ -13,6 +13,7 @@ from functools import partial, reduce
 from operator import or_
 from typing import NamedTuple
 
+from consensus_lab.check.engine.bounds import Bound
 from consensus_lab.check.engine.fifo_links import Queues
 from consensus_lab.check.engine.local_states import Packet
 from consensus_lab.check.engine.network_encoding import ConnectionChanges
@@ -47,6 +48,14 @@ class CachedMove(NamedTuple):
     def allowed(self) -> bool:
         """Whether the search may take it."""
         return self.within_bound and self.fits
+
+
+def possible(moves: Iterable[CachedMove], bound: Bound) -> list[CachedMove]:
+    """Of all moves out of a state, those that the bound and late timers allow next."""
+    allowed = [move for move in moves if move.allowed]
+    if bound.timers == "any" or not any(isinstance(move.choice, Deliver | Submit | Sync) for move in allowed):
+        return allowed
+    return [move for move in allowed if not isinstance(move.choice, Fire)]
 
 
 class NodeMemo(dict[int, Adding]):

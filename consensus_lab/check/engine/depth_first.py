@@ -12,8 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.search import Progress, Search, StateChecker
-from consensus_lab.check.engine.select_engine import Tell
+from consensus_lab.check.engine.search import Progress, Search, StateChecker, Tell
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.sim.chance import Stream
 
@@ -88,19 +87,17 @@ class PathSearch(Search):
 class DepthFirstSearch(PathSearch):
     """Depth-first search. A state has the depth of the first run that reaches it."""
 
-    def __init__(self, *search: Any) -> None:
-        super().__init__(*search)
-        self._siblings: list[list[int]] = []  # for each step, the states that are not visited yet
+    _siblings: Sequence[list[int]] = ()  # for each step, the states that are not visited yet
 
     def _go_on(self) -> None:
-        self._siblings = [self.judge.expandable(self._levels[0])]
-        while self._siblings:
-            if not self._siblings[-1]:
-                self._siblings.pop()
-            elif self._enter(self._siblings[-1].pop(), len(self._siblings) - 1):
+        self._siblings = siblings = [self.judge.expandable(self._levels[0])]
+        while siblings:
+            if not siblings[-1]:
+                siblings.pop()
+            elif self._enter(siblings[-1].pop(), len(siblings) - 1):
                 return
             else:
-                self._siblings.append(self.judge.expandable(self._levels[-1]))
+                siblings.append(self.judge.expandable(self._levels[-1]))
 
     def _left(self) -> int:
         return sum(map(len, self._siblings))

@@ -13,8 +13,9 @@ thirds or more of all local states, so both processes would run most of the rule
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import closing
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -25,12 +26,11 @@ from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.fingerprints import fingerprint
 from consensus_lab.check.engine.hash_tables import Keys, Numbers, Rows, SplitKeyTable
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.memory_usage import held
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.numpy_invariants import ClaimAnswers
 from consensus_lab.check.engine.numpy_moves import MoveEffects
 from consensus_lab.check.engine.numpy_states import Columns
-from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, raised, uncollected
+from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, Tell, raised, uncollected
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.threads import Threads
 from consensus_lab.sim import Choice
@@ -89,7 +89,7 @@ class LevelSearch(LimitedSearch):
         space: Space,
         judge: ClaimEvaluator,
         budget: Budget,
-        tell: Callable[[Progress], None] | None = None,
+        tell: Tell = None,
         roots: Sequence[int] | None = None,
         workers: int = 1,
     ) -> None:
@@ -114,17 +114,9 @@ class LevelSearch(LimitedSearch):
     def progress(self) -> Progress:
         """How far it has come."""
         found = sum(level.size for level in self._next)
-        return Progress(
-            distinct=self._distinct,
-            generated=self._generated,
-            depth=max(len(self._links) + bool(found), 1),
-            frontier=self._unexpanded + found,
-            seconds=self.budget.clock() - self._begun,
-            memory=held(),
-            steps=self.space.locals.steps,
-            met_copies=bool(self._left_out) or self.space.refused_copies,
-            by_fingerprint=True,
-        )
+        depth, frontier = max(len(self._links) + bool(found), 1), self._unexpanded + found
+        progress = self._progress(self._distinct, self._generated, depth, frontier, self._left_out)
+        return replace(progress, by_fingerprint=True)
 
     def run(self) -> None:
         """Search level by level. The result is in `found` and `stopped`."""

@@ -25,8 +25,8 @@ from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.depth_first import RandomWalks
 from consensus_lab.check.engine.local_states import LocalState, Packet, RuleRaised
 from consensus_lab.check.engine.packed_state import RESTING, CachedByPart
-from consensus_lab.check.engine.search import Found, Progress, Search
-from consensus_lab.check.engine.select_engine import Searching, Tell, run, run_to_its_end
+from consensus_lab.check.engine.search import Found, Progress, Search, Tell
+from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
 
 FIRST_WALKS = RandomWalks(seed=1, count=300)

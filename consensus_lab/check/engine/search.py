@@ -20,12 +20,11 @@ from operator import or_
 from typing import Protocol
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.cached_moves import Groups
+from consensus_lab.check.engine.cached_moves import Groups, possible
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.memory_usage import held
 from consensus_lab.check.engine.network_encoding import LimitReached
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.liveness.fairness import possible
 from consensus_lab.sim import Choice, RuleFailed
 
 INTERRUPT = "an interrupt"
@@ -62,10 +61,15 @@ class Progress:
         return self.distinct / self.seconds if self.seconds else 0.0
 
 
+Tell = Callable[[Progress], None] | None
+
+
 class LimitedSearch(ABC):
     """A search that reports its progress, and stops when its budget is spent."""
 
-    def __init__(self, budget: Budget, tell: Callable[[Progress], None] | None) -> None:
+    space: Space
+
+    def __init__(self, budget: Budget, tell: Tell) -> None:
         self.budget = budget
         self.tell = tell
         self.stopped: str | None = None  # the limit that ended it
@@ -75,6 +79,15 @@ class LimitedSearch(ABC):
     @abstractmethod
     def progress(self) -> Progress:
         """How far it has come."""
+
+    @abstractmethod
+    def run(self) -> None:
+        """Search. The result is in `found` and `stopped`."""
+
+    def _progress(self, distinct: int, generated: int, depth: int, frontier: int, left_out: int) -> Progress:
+        """These counts, with what every search measures in the same way. `left_out`: for too many equal messages."""
+        seconds, met_copies = self.budget.clock() - self._begun, bool(left_out) or self.space.refused_copies
+        return Progress(distinct, generated, depth, frontier, seconds, held(), self.space.locals.steps, met_copies)
 
     def _spent(self) -> bool:
         """Report the progress. Returns True if a limit is reached."""
@@ -171,12 +184,7 @@ class Search(LimitedSearch):
     """
 
     def __init__(
-        self,
-        space: Space,
-        judge: StateChecker,
-        budget: Budget,
-        tell: Callable[[Progress], None] | None = None,
-        roots: Sequence[int] | None = None,
+        self, space: Space, judge: StateChecker, budget: Budget, tell: Tell = None, roots: Sequence[int] | None = None
     ) -> None:
         super().__init__(budget, tell)
         self.space = space
@@ -193,19 +201,10 @@ class Search(LimitedSearch):
     @property
     def progress(self) -> Progress:
         """How far it has come."""
-        return Progress(
-            distinct=len(self._seen) - self._left_out,
-            generated=self._generated,
-            depth=len(self._levels) - (not self._levels[-1]),
-            frontier=self._unexpanded + len(self._levels[-1]),
-            seconds=self.budget.clock() - self._begun,
-            memory=held(),
-            steps=self.space.locals.steps,
-            met_copies=bool(self._left_out) or self.space.refused_copies,
-        )
+        depth, frontier = len(self._levels) - (not self._levels[-1]), self._unexpanded + len(self._levels[-1])
+        return self._progress(len(self._seen) - self._left_out, self._generated, depth, frontier, self._left_out)
 
     def run(self) -> None:
-        """Search. The result is in `found` and `stopped`."""
         with uncollected():
             try:
                 if not self._is_settled(self._levels[0]):

@@ -8,20 +8,18 @@ from __future__ import annotations
 
 import importlib.util
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Literal, Protocol, TypeVar, get_args
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.search import INTERRUPT, Found, Progress, Search, uncollected
+from consensus_lab.check.engine.search import INTERRUPT, Found, LimitedSearch, Progress, Search, Tell, uncollected
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.installation import install_command
 
 Engine = Literal["auto", "python", "numpy"]
 ENGINES: tuple[str, ...] = get_args(Engine)
-Tell = Callable[[Progress], None] | None
 LARGE = 25_000
 """With this many states a search starts again in numpy. Plain Python finds them in a moment."""
 
@@ -80,29 +78,25 @@ def run(
 
     `workers`: the cores that numpy's engine may use. The plain one uses one.
     """
-    with_numpy = partial(_levels, space, judge, budget, tell, roots, workers)
+
+    def with_numpy() -> Searching:
+        with uncollected():
+            from consensus_lab.check.engine.numpy_search import LevelSearch  # the plain engine does without numpy
+        return run_to_its_end(LevelSearch(space, judge, budget, tell, roots, workers))
+
     if engine == "numpy":
-        return run_to_its_end(with_numpy())
+        return with_numpy()
     hands_over = engine == "auto" and has_numpy() and (budget.states or LARGE + 1) > LARGE
     search = run_to_its_end(Search(space, judge, replace(budget, states=LARGE) if hands_over else budget, tell, roots))
     if hands_over and search.found is None and search.stopped == replace(budget, states=LARGE).spent(LARGE, 0):
-        larger = run_to_its_end(with_numpy())
+        larger = with_numpy()
         if larger.found or not larger.stopped or larger.progress.distinct >= search.progress.distinct:
             return larger
         search.stopped = larger.stopped  # the time was over before it came as far as the first search
     return search
 
 
-def _levels(
-    space: Space, judge: ClaimEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None, workers: int
-) -> Searching:
-    with uncollected():
-        from consensus_lab.check.engine.numpy_search import LevelSearch  # the plain engine does without numpy
-
-    return LevelSearch(space, judge, budget, tell, roots, workers)
-
-
-Ran = TypeVar("Ran", bound=Searching)
+Ran = TypeVar("Ran", bound=LimitedSearch)
 
 
 def run_to_its_end(search: Ran) -> Ran:

@@ -168,15 +168,13 @@ class Campaign:
         for number, seed in enumerate(seeds):
             if number % BATCH == 0:
                 self._collect_garbage()
-            profile, play_it = self._drawn(seed)
             try:
-                self.statistics.add(profile, play_it(self._begin(seed, profile)))
+                self.statistics.add(*self._play(seed))
             except (ClaimFailed, RuleRaised) as error:
                 self.statistics.seconds = time.monotonic() - begun
                 if isinstance(error, RuleRaised) and is_interrupt(error.failure):
                     raise KeyboardInterrupt from None
-                failure = self._repeated(seed, error)
-                if failure is not None:
+                if failure := self._repeated(seed, error):
                     return failure
             self.statistics.seconds = time.monotonic() - begun
             if tell:
@@ -197,15 +195,13 @@ class Campaign:
 
         None if the seed fails only in place, because fields of a process share a container: see `in_place`.
         """
-        failure = self._recorded(seed)
-        if failure is not None:
+        if failure := self._failure(seed, []):
             return failure
-        if not isinstance(self._nodes, NodesInPlace) or not self._fails(seed):
+        if not isinstance(self._nodes, NodesInPlace) or not self._failure(seed):
             raise NotDeterministic(f"seed {seed} failed, but not when it was repeated: {error}. {ADVICE}")
         self._must_copy = True
         self._begin_with(CachedNodes(self.cast))
-        profile, play_it = self._drawn(seed)
-        self.statistics.add(profile, play_it(self._begin(seed, profile)))
+        self.statistics.add(*self._play(seed))
         return None
 
     def _learn_reads(self) -> None:
@@ -219,25 +215,20 @@ class Campaign:
 
     def failure(self, seed: int) -> Failure | None:
         """Run one seed and write down its choices, up to the failure. None if it does not fail."""
-        return self._recorded(seed) if self._fails(seed) else None
+        return self._failure(seed) and self._failure(seed, [])
 
-    def _fails(self, seed: int) -> bool:
+    def _failure(self, seed: int, trail: list[Pick] | None = None) -> Failure | None:
+        """With a `trail` the seed plays on copies, as a `World` does, and with every claim asked after every event."""
         profile, play_it = self._drawn(seed)
-        try:
-            play_it(self._begin(seed, profile))
-        except (ClaimFailed, RuleRaised):
-            return True
-        return False
-
-    def _recorded(self, seed: int) -> Failure | None:
-        """Play a seed on copies, as a `World` does, and with every claim asked after every event."""
-        profile, play_it = self._drawn(seed)
-        trail: list[Pick] = []
         try:
             play_it(self._begin(seed, profile, trail))
         except (ClaimFailed, RuleRaised) as error:
-            return Failure(seed, profile, error, tuple(trail))
+            return Failure(seed, profile, error, tuple(trail or ()))
         return None
+
+    def _play(self, seed: int) -> tuple[FaultProfile, Ending]:
+        profile, play_it = self._drawn(seed)
+        return profile, play_it(self._begin(seed, profile))
 
     def _drawn(self, seed: int) -> tuple[FaultProfile, Callable[[Run], Ending]]:
         """The faults of a seed, and the function that plays its run."""

@@ -62,43 +62,30 @@ class Timeout:
 
 @dataclass(slots=True, eq=False)
 class DiskSync:
-    """All records that a node has written so far become durable, or the first `only` of them."""
+    """All records that a node has written so far become durable, or the first of them."""
 
-    node: Address
-    only: int = 0
-
-    @property
-    def choice(self) -> Choice:
-        return Sync(self.node, self.only)
-
-
-disk_sync = cache(DiskSync)
-"""The one event for these arguments."""
+    choice: Sync
 
 
 @dataclass(slots=True, eq=False)
 class NodeCrash:
-    """A node loses its memory. Of the records that are not durable yet, the disk keeps the first `kept`."""
+    """A node loses its memory, and some of the records that are not durable yet."""
 
-    node: Address
-    kept: int
-    torn: bool  # whether the record after them is half written
-
-    @property
-    def choice(self) -> Choice:
-        return Crash(self.node, self.kept, self.torn)
-
-
-node_crash = cache(NodeCrash)
-"""The one event for these arguments."""
+    choice: Crash
 
 
 @dataclass(slots=True, eq=False)
 class Restart:
     """A node starts again and reads its journal."""
 
-    node: Address
+    choice: Recover
 
-    @property
-    def choice(self) -> Choice:
-        return Recover(self.node)
+
+@cache
+def disk_sync(node: Address, only: int = 0) -> DiskSync:
+    return DiskSync(Sync(node, only))
+
+
+@cache
+def node_crash(node: Address, kept: int, torn: bool) -> NodeCrash:
+    return NodeCrash(Crash(node, kept, torn))

@@ -66,7 +66,7 @@ class NodesInPlace(NodeEngine):
             timers.discard(event)
             free = self._handle(node, event.node, event.timer, event)
         elif isinstance(event, DiskSync):
-            records = node.take_records(event.only or None)
+            records = node.take_records(event.choice.only or None)
             free = node.durable(len(records))
         else:
             return super().step(before, event, journal)

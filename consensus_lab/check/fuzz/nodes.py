@@ -41,7 +41,7 @@ from consensus_lab.kernel import (
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
 from consensus_lab.kernel.notation import render
-from consensus_lab.sim import RuleFailed, World
+from consensus_lab.sim import Recover, RuleFailed, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.lazy_copy import completed, lazy_copy
 from consensus_lab.sim.machine import booted, microseconds
@@ -105,7 +105,7 @@ class NodeEngine:
     def __init__(self, cast: Cast) -> None:
         self.cast = cast
         self.syncs = {me: disk_sync(me) for me in cast.addresses}
-        self.restarts = {me: Restart(me) for me in cast.addresses}
+        self.restarts = {me: Restart(Recover(me)) for me in cast.addresses}
         self._first = World.of(cast)
         self._receivers = frozenset({CLIENT, *cast.addresses})
         self._states: dict[Hashable, NodeState] = {}
@@ -192,7 +192,7 @@ class NodeEngine:
         """Let an event happen to a node with this journal. Raises RuleRaised if a rule raises."""
         if isinstance(event, NodeCrash):
             assert before.node is not None, "a node that is down cannot crash"
-            return self._step(before, None, frozenset(), (), before.node.unwritten[: event.kept])
+            return self._step(before, None, frozenset(), (), before.node.unwritten[: event.choice.kept])
         if isinstance(event, Restart):
             return self._restart(before, event, journal)
         if isinstance(event, Delivery) and ignores(before.process, event.message):
@@ -200,7 +200,7 @@ class NodeEngine:
         assert before.node is not None, "a node that is down handles nothing"
         node, timers = before.node.copy(lazy_copy(before.node.process, few=0)), before.timers
         if isinstance(event, DiskSync):
-            records = node.take_records(event.only or None)
+            records = node.take_records(event.choice.only or None)
             return self._step(before, node, timers, node.durable(len(records)), records)
         if isinstance(event, Timeout):
             return self._step(before, node, timers - {event}, self._handle(node, event.node, event.timer, event))

@@ -15,21 +15,21 @@ choice.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Sequence
-from heapq import heappop
+from heapq import heappop, heappush
 from typing import Any, NamedTuple
 
-from consensus_lab.check.fuzz.agenda import Agenda
 from consensus_lab.check.fuzz.events import Delivery, Event, Timeout, node_crash
-from consensus_lab.check.fuzz.fault_profile import CALM, QUANTILE_SHIFT, FaultProfile
+from consensus_lab.check.fuzz.fault_profile import CALM, QUANTILE_SHIFT, Durations, FaultProfile
 from consensus_lab.check.fuzz.nodes import Beginning, NodeEngine, Step, TimerSetting
 from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex, ClaimMonitor
 from consensus_lab.check.incremental.observed import Item
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim import Choice, Cut, Heal, HealAll, Pause, Pick, Resume
+from consensus_lab.sim.chance import Stream
 from consensus_lab.sim.network import Link
 
 MOST_TIME_WITH_FAULTS = 10 * MICROSECOND
@@ -37,6 +37,9 @@ MOST_TIME_WITH_FAULTS = 10 * MICROSECOND
 MOST_TIME_TO_CONVERGE = 120 * MICROSECOND
 """The time in which the nodes must fulfil the claims about the end, after all faults are repaired."""
 MOST_EVENTS_TO_CONVERGE = 4_000
+
+Action = Callable[[Any, Any], None]
+"""The function for an event that is due. It gets the run and one argument."""
 
 
 class Ending(NamedTuple):
@@ -51,7 +54,7 @@ class Ending(NamedTuple):
     virtual_time: int = 0
 
 
-class Run(Agenda, ABC):
+class Run:
     """A seed. `trail`, if given, receives every choice."""
 
     def __init__(
@@ -64,7 +67,13 @@ class Run(Agenda, ABC):
         steps: int,
         trail: list[Pick] | None = None,
     ) -> None:
-        super().__init__(seed, profile)
+        self.profile = profile
+        self.bits = Stream.of(seed).many()
+        self.now = 0
+        self.number = 0  # of the entry in the heap that is due now
+        self._heap: list[tuple[int, int, Action, Any]] = []  # time, number, action, argument
+        self._numbers = 0
+        self._waiting: dict[Address, list[tuple[int, Action, Any]]] = {}  # the events that were due for an absent node
         self.cast = nodes.cast
         self.servers = nodes.cast.servers
         self.nodes = nodes
@@ -104,6 +113,53 @@ class Run(Agenda, ABC):
         self.late_requests = beginning.requests[early:]
         for request in beginning.requests[:early]:
             self.schedule(Run.submit, request, self.below(self.profile.latest_request))
+
+    # -- time and chance -----------------------------------------------------------------------------------------------
+
+    def below(self, count: int) -> int:
+        """A random whole number from 0 to count - 1."""
+        return self.bits() * count >> 32
+
+    def outage(self) -> int:
+        """A random time for which something stays down, paused or cut."""
+        return self.profile.outage[self.bits() >> QUANTILE_SHIFT]
+
+    def _skewed(self, me: Address, low: int, span: int, share: int) -> int:
+        """How long after its least time a timer fires with `race` or `skew`, instead of `share`. It stays in its range.
+
+        Exactly one multiple of `span` lies in the range. So timers that were set at about the same time meet there.
+        """
+        race, ranks = self.profile.race, self.profile.ranks
+        if race and self.bits() < race:
+            return -(self.now + low) % span
+        return (ranks[me] * span + share) // len(ranks) if me in ranks else share
+
+    def schedule(self, action: Action, about: Any, after: int) -> None:
+        """Call `action(run, about)` after this many microseconds."""
+        self._numbers = number = self._numbers + 1
+        heappush(self._heap, (self.now + after, number, action, about))
+
+    def schedule_arrival(self, arrive: Action, message: Delivery, durations: Durations, late: int = 0) -> None:
+        """Call `arrive(run, message)` after a random duration, longer if the node is slow, and `late` microseconds."""
+        after, slow = durations[self.bits() >> QUANTILE_SHIFT], self.profile.slow_nodes
+        if message.to in slow:
+            after = round(after * slow[message.to])
+        self._numbers = number = self._numbers + 1
+        heappush(self._heap, (self.now + after + late, number, arrive, message))
+
+    def next_due(self) -> int | None:
+        """The time of the next entry of the heap, if there is one."""
+        return self._heap[0][0] if self._heap else None
+
+    def wait(self, me: Address, action: Action, about: Any, number: int = 0) -> None:
+        """Keep what is due for an absent node. It keeps its number, or gets a new one."""
+        self._numbers += 1
+        self._waiting.setdefault(me, []).append((number or self._numbers, action, about))
+
+    def _end_waiting(self, me: Address) -> None:
+        """Make the kept events of a node due now."""
+        for waiting in self._waiting.pop(me, ()):
+            heappush(self._heap, (self.now, *waiting))
 
     # -- the network --------------------------------------------------------------------------------------------------
 
@@ -212,15 +268,11 @@ class Run(Agenda, ABC):
         are counted from the end of the last such write, but not for ever: a timer of no duration may go off again and
         again before that end.
         """
-        claims, heap = self.claims, self._heap
-        written = self.last_write()
+        claims, written = self.claims, self.last_write()
         most, last = (self.events + times * MOST_EVENTS_TO_CONVERGE for times in (1, 5))
         claims.expect_the_end()
         claims.check()
-        while claims.missing and heap and heap[0][0] <= until and self.events < most:
-            self.now, self.number, action, about = heappop(heap)
-            action(self, about)
-            claims.check()
+        while claims.missing and self.events < most and self.advance(until):
             if self.now <= written:
                 most = min(self.events + MOST_EVENTS_TO_CONVERGE, last)
         if claims.missing:
@@ -285,7 +337,7 @@ class Run(Agenda, ABC):
             wait = low
             if span:
                 share = self.bits() * (span + 1) >> 32
-                wait += self.skewed(timeout.node, low, span, share) if profile.ranks or profile.race else share
+                wait += self._skewed(timeout.node, low, span, share) if profile.ranks or profile.race else share
             if timeout.node in clocks:
                 wait = round(wait / clocks[timeout.node])
             self.schedule(Run.fire, timeout, wait)

@@ -134,9 +134,7 @@ class Linearization:
         self._taken = 0  # a bit for each chosen operation
         self._must = sum(1 << index for index in required)
         self._trail: list[tuple[int, int]] = []  # the chosen operations, each with the state before it
-        self._seen: dict[tuple[int, int], list[int]] = {
-            (0, 0): [0]
-        }  # by chosen required operations and state: the other chosen ones
+        self._seen = {(0, 0): [0]}  # by chosen required operations and state: the other chosen ones
         self._state = 0
 
     def run(self) -> bool:

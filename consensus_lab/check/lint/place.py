@@ -15,11 +15,10 @@ MUTABLE_CALLS = frozenset(
 
 @dataclass(frozen=True)
 class Place:
-    """A function or class at the top level of a module, and everything that it uses in the same module."""
+    """A function or class at the top level of a module."""
 
     source: Source
     code: Code
-    reached: dict[str, Code]
 
     def found(self, node: ast.AST, what: str, remedy: str) -> Finding:
         return Finding(self.source.file, getattr(node, "lineno", 1), what, remedy)

@@ -8,9 +8,9 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-from consensus_lab.check.lint.finding import Finding, sorted_findings
+from consensus_lab.check.lint.finding import Finding
 from consensus_lab.check.lint.place import Place
-from consensus_lab.check.lint.rules import NAME, changes_what_is_shared
+from consensus_lab.check.lint.rules import NAME, changes_what_is_shared, findings_of
 from consensus_lab.check.lint.source import Source, functions_of, local_names
 
 SLEEP = "Write `await zk.sleep(seconds)`: it waits on a real server, and in a simulated run."
@@ -27,14 +27,8 @@ AWAITED = frozenset({"enter", "leave", "again"})
 
 
 def lint_recipes(source: Source, *names: str) -> list[Finding]:
-    """The problems in these recipes and the functions that they use, or in all recipes of the module. Raises
-    SyntaxError.
-    """
-    recipes = names or tuple(name for name, code in source.defined.items() if isinstance(code, ast.AsyncFunctionDef))
-    reached = source.reachable(*recipes)
-    return sorted_findings(
-        finding for code in reached.values() for rule in RULES for finding in rule(Place(source, code, reached))
-    )
+    """The problems in these recipes and the functions that they use, or in all of the module. Raises SyntaxError."""
+    return findings_of(RULES, source, names or source.recipes)
 
 
 def is_wrong_on_servers(finding: Finding) -> bool:

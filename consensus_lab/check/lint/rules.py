@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from consensus_lab.check.lint.finding import Finding, sorted_findings
 from consensus_lab.check.lint.messages import wrong_messages
@@ -66,10 +66,13 @@ FACTS = "Several nodes have the same message: build a new one with dataclasses.r
 
 def lint_source(source: Source, *classes: str) -> list[Finding]:
     """The problems in these classes, or in the whole module. Raises SyntaxError if the text is not Python."""
-    reached = source.reachable(*(classes or source.classes))
-    return sorted_findings(
-        finding for code in reached.values() for rule in RULES for finding in rule(Place(source, code, reached))
-    )
+    return findings_of(RULES, source, classes or source.classes)
+
+
+def findings_of(rules: Sequence[Rule], source: Source, names: Sequence[str]) -> list[Finding]:
+    """What these rules find in these classes or functions, and in all that they use."""
+    places = (Place(source, code) for code in source.reachable(*names).values())
+    return sorted_findings(finding for place in places for rule in rules for finding in rule(place))
 
 
 def is_nondeterministic(finding: Finding) -> bool:
@@ -232,10 +235,4 @@ def _root(node: ast.AST) -> str:
 
 
 Rule = Callable[[Place], Iterator[Finding]]
-RULES: tuple[Rule, ...] = (
-    forbidden_names,
-    reads_now,
-    changes_what_is_shared,
-    changes_a_message,
-    wrong_messages,
-)
+RULES = (forbidden_names, reads_now, changes_what_is_shared, changes_a_message, wrong_messages)

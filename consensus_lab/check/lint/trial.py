@@ -106,9 +106,7 @@ class StepChecker:
 
     def __init__(self, trial: Trial) -> None:
         self.trial = trial
-        self.sent: dict[
-            int, tuple[Any, Any, CodePosition]
-        ] = {}  # by identity: the message, a copy from when it was sent, and the sender
+        self.sent: dict[int, tuple[Any, Any, CodePosition]] = {}  # by id: the message, a copy as it was sent, its rule
         self.values: dict[Any, dict[str, tuple[Any, CodePosition]]] = {}  # equal values, by their text
         self.filled: dict[Any, Process] = {}  # the first process that was in each state
         self.reported: set[str] = set()  # problems that were reported already: one difference is enough

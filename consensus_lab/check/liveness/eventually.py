@@ -5,7 +5,6 @@ The search keeps only states that have not reached the goal. `graph` stores them
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 from typing import ClassVar
@@ -13,9 +12,8 @@ from typing import ClassVar
 from consensus_lab.check.engine.bounds import Bound, Budget
 from consensus_lab.check.engine.kept import Aspects, is_shipped, orders_in
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.memory_usage import held
 from consensus_lab.check.engine.network_encoding import LimitReached
-from consensus_lab.check.engine.search import LimitedSearch, Progress
+from consensus_lab.check.engine.search import LimitedSearch, Progress, Tell
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.state_view import StateViewer
 from consensus_lab.check.liveness.fair_cycles import FairCycleSearch
@@ -80,13 +78,7 @@ class LivenessSearch(LimitedSearch):
     """
 
     def __init__(
-        self,
-        cast: Cast,
-        bound: Bound,
-        claim: Eventually,
-        aspects: Aspects,
-        budget: Budget,
-        tell: Callable[[Progress], None] | None = None,
+        self, cast: Cast, bound: Bound, claim: Eventually, aspects: Aspects, budget: Budget, tell: Tell = None
     ) -> None:
         """Raises RuleFailed if a rule raises before the first step, and LimitReached if there is no room for the first
         state. Raises Unseen if the goal reads what differs between states that count as one.
@@ -106,16 +98,8 @@ class LivenessSearch(LimitedSearch):
     @property
     def progress(self) -> Progress:
         """How far it has come. Only states count in which the goal is not reached."""
-        return Progress(
-            distinct=len(self.graph.states),
-            generated=self.graph.generated,
-            depth=self.graph.depth,
-            frontier=self.graph.frontier,
-            seconds=self.budget.clock() - self._begun,
-            steps=self.space.locals.steps,
-            met_copies=bool(self.graph.left_out) or self.space.refused_copies,
-            memory=held(),
-        )
+        graph = self.graph
+        return self._progress(len(graph.states), graph.generated, graph.depth, graph.frontier, graph.left_out)
 
     def run(self) -> None:
         """Search. The result is in `found` and `stopped`. After a limit it looks for cycles once more."""

@@ -12,7 +12,7 @@ from typing import Literal, get_args
 
 from consensus_lab.check.engine.bounds import Bound
 from consensus_lab.check.engine.cached_moves import CachedMove
-from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync
+from consensus_lab.sim import Deliver, Fire, Submit, Sync
 
 Fairness = Literal["none", "message", "node", "both"]
 FAIRNESS: tuple[str, ...] = get_args(Fairness)
@@ -27,24 +27,6 @@ HOW_FAIR = {
 Obligation = str
 
 
-def happens_by_itself(choice: Choice) -> bool:
-    """Whether a choice is neither a fault nor its repair."""
-    return isinstance(choice, Deliver | Submit | Sync | Fire)
-
-
-def possible(moves: Iterable[CachedMove], bound: Bound) -> list[CachedMove]:
-    """Of all moves out of a state, those that the bound and late timers allow next."""
-    allowed = [move for move in moves if move.allowed]
-    if bound.timers == "any" or all(_waits(move.choice) for move in allowed):
-        return allowed
-    return [move for move in allowed if not isinstance(move.choice, Fire)]
-
-
-def _waits(choice: Choice) -> bool:
-    """Whether a late timer can fire before this."""
-    return isinstance(choice, Fire) or not happens_by_itself(choice)
-
-
 def obligations(moves: Iterable[CachedMove], fairness: Fairness) -> set[Obligation]:
     """The obligations that these moves can meet."""
     return {obligation for move in moves for obligation in fulfilled_by(move, fairness)}
@@ -52,7 +34,7 @@ def obligations(moves: Iterable[CachedMove], fairness: Fairness) -> set[Obligati
 
 def fulfilled_by(move: CachedMove, fairness: Fairness) -> Iterator[Obligation]:
     """The obligations that this move meets."""
-    if happens_by_itself(move.choice):
+    if isinstance(move.choice, Deliver | Submit | Sync | Fire):  # no fault or repair has to happen
         if fairness in ("message", "both"):
             yield str(move.choice)
         if fairness in ("node", "both"):

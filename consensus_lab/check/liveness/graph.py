@@ -8,12 +8,12 @@ from __future__ import annotations
 from array import array
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
 from typing import NamedTuple
 
-from consensus_lab.check.engine.cached_moves import CachedMove
+from consensus_lab.check.engine.cached_moves import CachedMove, possible
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.liveness.components import tarjan
-from consensus_lab.check.liveness.fairness import possible
 from consensus_lab.check.liveness.quotient import Quotient
 from consensus_lab.sim import Choice
 
@@ -51,7 +51,7 @@ class Graph:
         self._number: dict[int, int] = {}
         self._parent: list[int] = []
         self._depth: list[int] = []
-        self._moves: dict[tuple[int, int], tuple[CachedMove, ...]] = {}
+        self._moves = cache(lambda node, seen: tuple(space.moves(node, seen)))
         self._find(space.initial, 0)
 
     # -- exploring ----------------------------------------------------------------------------------------------------
@@ -96,13 +96,8 @@ class Graph:
 
     def moves(self, state: int) -> list[CachedMove]:
         """The moves that may come next in this state."""
-        found: list[CachedMove] = []
-        for node, mask in enumerate(self.space.masks):
-            key = (node, state & mask)
-            if key not in self._moves:
-                self._moves[key] = tuple(self.space.moves(node, state & mask))
-            found += self._moves[key]
-        found = possible(found, self.space.bound)
+        every = [move for node, mask in enumerate(self.space.masks) for move in self._moves(node, state & mask)]
+        found = possible(every, self.space.bound)
         self.space.timers_may_fire(state, (str(move.choice.actor) for move in found if move.choice.verb == "fire"))
         return found
 

@@ -8,7 +8,7 @@ a process that replays them ends up the same.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from consensus_lab.check.engine.freeze import freeze_process
@@ -30,8 +30,7 @@ class Quotient:
         self.recurrence = recurrence
         self.counts = recurrence.counted and not (space.bound.network == "fifo" or space.bound.duplicates)
         self.apart = apart  # the largest difference between the numbers of a state
-        self._extremes: dict[tuple[int, int], tuple[int, ...]] = {}
-        self._deltas: dict[tuple[int, int, int], int] = {}
+        self._known_numbers, self._known_delta = cache(self._numbers), cache(self._delta)
 
     def lowest(self, state: int) -> tuple[int, int] | None:
         """The representative of a state, and how much lower its numbers are.
@@ -41,21 +40,19 @@ class Quotient:
         if not self.counts:
             return state, 0
         views = [(node, state & mask) for node, mask in enumerate(self.space.masks)]
-        numbers = [number for view in views for number in self._numbers(view)]
+        numbers = [number for view in views for number in self._known_numbers(*view)]
         if not numbers:
             return state, 0
         by = min(numbers) - 1
         if max(numbers) - by > self.apart + 1:
             return None
-        return state + sum(self._delta((*view, by)) for view in views) if by else state, by
+        return state + sum(self._known_delta(*view, by) for view in views) if by else state, by
 
-    def _numbers(self, view: tuple[int, int]) -> tuple[int, ...]:
+    def _numbers(self, node: int, seen: int) -> tuple[int, ...]:
         """The lowest and highest number in a node and in the messages to it."""
-        if view not in self._extremes:
-            local, inbox = self._look(*view)
-            found = self.recurrence.numbers((self._remembered(local), [packet.message for packet, _ in inbox]))
-            self._extremes[view] = (min(found), max(found)) if found else ()
-        return self._extremes[view]
+        local, inbox = self._look(node, seen)
+        found = self.recurrence.numbers((self._remembered(local), [packet.message for packet, _ in inbox]))
+        return (min(found), max(found)) if found else ()
 
     def _look(self, node: int, seen: int) -> tuple[LocalState, list[tuple[Packet, int]]]:
         me = self.space.cast.addresses[node]
@@ -73,18 +70,14 @@ class Quotient:
             return owed
         return (machine.node.process.facts(), [effect for _, effect in machine.node.held], *owed)
 
-    def _delta(self, view: tuple[int, int, int]) -> int:
+    def _delta(self, node: int, seen: int, by: int) -> int:
         """The number to add to a state to lower all numbers of a node, and of the messages to it, by this amount."""
-        if view not in self._deltas:
-            node, seen, by = view
-            local, inbox = self._look(node, seen)
-            delta = (self._lowered(local, by).index - local.index) * self.space.at[local.me].unit
-            for packet, count in inbox:
-                message = self.recurrence.raised(packet.message, -by)
-                lowered = self.space.locals.packet(packet.sender, packet.to, message)
-                delta += count * (self.space.network.place(lowered).unit - self.space.network.place(packet).unit)
-            self._deltas[view] = delta
-        return self._deltas[view]
+        local, inbox = self._look(node, seen)
+        delta = (self._lowered(local, by).index - local.index) * self.space.at[local.me].unit
+        for packet, count in inbox:
+            lowered = self.space.locals.packet(packet.sender, packet.to, self.recurrence.raised(packet.message, -by))
+            delta += count * (self.space.network.place(lowered).unit - self.space.network.place(packet).unit)
+        return delta
 
     def _lowered(self, local: LocalState, by: int) -> LocalState:
         decided = self.recurrence.raised(local.decided, -by)

@@ -20,12 +20,12 @@ from dataclasses import replace
 from math import factorial, prod
 
 from consensus_lab.check.engine.bounds import Budget
+from consensus_lab.check.engine.cached_moves import possible
 from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
 from consensus_lab.check.engine.local_states import KINDS, LocalState, Outcome, RuleRaised
-from consensus_lab.check.engine.search import Found, Progress, Search, raised
-from consensus_lab.check.engine.select_engine import Searching, Tell, run, run_to_its_end
+from consensus_lab.check.engine.search import Found, Progress, Search, Tell, raised
+from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.liveness.fairness import possible
 from consensus_lab.check.symmetry.orbits import Orbits, Renaming
 from consensus_lab.check.symmetry.symmetric_roles import Family, families
 from consensus_lab.sim import Choice
@@ -107,11 +107,8 @@ def comparable(outcome: Outcome, renaming: Renaming | None = None) -> Hashable:
     local, sent = outcome.local, outcome.sent
     if renaming is not None:
         local, sent = renaming.local(local), tuple(map(renaming.packet, sent))
-    return (
-        local,
-        tuple(sorted(sent, key=lambda packet: packet.to)),
-        outcome.handled,
-    )  # the order matters only for messages to the same node
+    in_order = tuple(sorted(sent, key=lambda packet: packet.to))  # it matters only for messages to the same node
+    return local, in_order, outcome.handled
 
 
 class OrbitSearch(Search):
@@ -226,9 +223,8 @@ def search_up_to_symmetry(
         except NotSymmetric as unlike:
             exchangeable.remove(unlike.family)
             apart += f"; {members_of(unlike.family)} are not exchanged, because {unlike}"
-    return run(
-        "auto", space, judge(), budget, tell
-    ), apart or "; no two nodes or values are equal, so all states are searched"
+    apart = apart or "; no two nodes or values are equal, so all states are searched"
+    return run("auto", space, judge(), budget, tell), apart
 
 
 def among(exchangeable: Sequence[Family]) -> str:
