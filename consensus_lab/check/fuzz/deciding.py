@@ -6,9 +6,10 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from consensus_lab.check.fuzz.fault_lines import MARGIN
+from consensus_lab.check.fuzz.retelling import origin
 from consensus_lab.check.fuzz.stalls import repairs
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting, written
-from consensus_lab.kernel import Decide, Invariant, Send
+from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.line_breaks import lines as broken
@@ -78,20 +79,6 @@ def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str
             yield from [tr("In step {step}, {node} crashes.", **words)] if isinstance(step.choice, Crash) else ()
             continue
         yield from broken(told, WIDTH)[:LINES_OF_A_STEP] if step.rule not in ("", "no rule") else ()
-
-
-def origin(steps: Sequence[WorldStep], place: int) -> int:
-    """A disk only frees what a rule has asked for earlier, and a client only reports what a server has sent."""
-    step = steps[place]
-    freed = [effect for effect in step.freed if isinstance(effect, Decide)] or step.freed
-    for earlier in reversed(range(place)):
-        me = str(steps[earlier].choice.actor)
-        for effect in steps[earlier].asked:
-            if any(effect is each for each in freed):
-                return earlier
-            if isinstance(effect, Send) and step.choice == Deliver(me, effect.to, effect.message):
-                return earlier if effect.to in step.world.cast.clients else place
-    return place
 
 
 def end_states(world: World) -> list[str]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from consensus_lab.check.fuzz.deciding import origin
 from consensus_lab.check.fuzz.fault_lines import MARGIN, FaultLines, Need, ReportLine, Weight
 from consensus_lab.check.fuzz.replay import changes_process
 from consensus_lab.check.fuzz.wording import WIDTH, Detail, facts_of, fitting
@@ -274,3 +273,17 @@ class Retelling(FaultLines):
                 old, new = (vars(process) if process else {} for process in self._processes(place))
                 times.update(name for name in new if old.get(name) != new[name])
         return times
+
+
+def origin(steps: Sequence[WorldStep], place: int) -> int:
+    """A disk only frees what a rule has asked for earlier, and a client only reports what a server has sent."""
+    step = steps[place]
+    freed = [effect for effect in step.freed if isinstance(effect, Decide)] or step.freed
+    for earlier in reversed(range(place)):
+        me = str(steps[earlier].choice.actor)
+        for effect in steps[earlier].asked:
+            if any(effect is each for each in freed):
+                return earlier
+            if isinstance(effect, Send) and step.choice == Deliver(me, effect.to, effect.message):
+                return earlier if effect.to in step.world.cast.clients else place
+    return place
