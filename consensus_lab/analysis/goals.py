@@ -6,9 +6,7 @@
 from __future__ import annotations
 
 from consensus_lab.check.claims import Quiescent
-from consensus_lab.check.liveness.eventually import Eventually
-from consensus_lab.check.liveness.fairness import Fairness
-from consensus_lab.check.liveness.goals import everyone_decides
+from consensus_lab.check.liveness import Eventually, Fairness, everyone_decides
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.scenarios.claims import BadClaim, read_claim
 from consensus_lab.scenarios.user_files import BadInput

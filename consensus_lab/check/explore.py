@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
@@ -20,14 +20,12 @@ from consensus_lab.check.claims import (
     as_invariant,
     in_words,
 )
-from consensus_lab.check.compatibility import REDUCTIONS, refuse_conflicts
+from consensus_lab.check.engine.aspects import AspectNotTracked, Aspects, repeats_left_out
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget, NetworkKind, Timers
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.depth_first import DepthFirst, Order, RandomWalks
-from consensus_lab.check.engine.kept import Aspects, repeats_left_out
-from consensus_lab.check.engine.network_encoding import LimitReached
+from consensus_lab.check.engine.evaluator import StateEvaluator
+from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
-from consensus_lab.check.engine.search import INTERRUPT, Progress, Tell
+from consensus_lab.check.engine.search import INTERRUPT, DepthFirst, Order, Progress, RandomWalks, Tell
 from consensus_lab.check.engine.select_engine import (
     Engine,
     Searching,
@@ -36,24 +34,20 @@ from consensus_lab.check.engine.select_engine import (
     run_to_its_end,
     usable_cores,
 )
-from consensus_lab.check.engine.shared_changes import SharedChanges, watching
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.state_view import Sees
 from consensus_lab.check.engine.unbounded_fields import suspects
-from consensus_lab.check.judging import delivering_all, judged
-from consensus_lab.check.liveness.eventually import Eventually, LivenessSearch, extra_bounds
-from consensus_lab.check.liveness.fair_cycles import tell_run
-from consensus_lab.check.liveness.fairness import Fairness
+from consensus_lab.check.liveness import Eventually, Fairness, LivenessSearch, extra_bounds, tell_run
+from consensus_lab.check.shared_state import SharedChanges, watching
 from consensus_lab.check.stages import Beginning, EarlierStages, Stage, StageFailed, extended
 from consensus_lab.check.story import tell_failure, tell_story
-from consensus_lab.check.symmetry.orbits import freeze_by_destination
-from consensus_lab.check.symmetry.symmetric_search import search_up_to_symmetry
+from consensus_lab.check.symmetry import freeze_by_destination, search_up_to_symmetry
 from consensus_lab.check.verdict import Falsified, NotProved, Ruling, Unjudged, Verdict
 from consensus_lab.kernel import Cast, Invariant, Links
-from consensus_lab.kernel.invariant import Commute
+from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim import RuleFailed, WorldStep
 
-Reduction = Callable[[Space, Callable[[], ClaimEvaluator], Budget, Tell], tuple[Searching, str]]
+Reduction = Callable[[Space, Callable[[], StateEvaluator], Budget, Tell], tuple[Searching, str]]
 """A search that leaves out states which make no difference. Returns it with what the verdict must say about that."""
 
 
@@ -288,7 +282,7 @@ class Exploration:
         except StageFailed as missed:
             within = replace(self, bound=missed.stage.bound, stages=())
             return within._verdict(Sometimes(missed.stage.goal), missed.search, earlier)
-        judge = partial(ClaimEvaluator, space, claim, aspects, self.prune, self.sees, learns=not self.reduction)
+        judge = partial(StateEvaluator, space, claim, aspects, self.prune, self.sees, learns=not self.reduction)
         search, found_out = self._run(space, judge, tell, roots)
         verdict = self._verdict(claim, search, earlier)
         growing = suspects(space.locals) if verdict.stopped else ()
@@ -297,7 +291,7 @@ class Exploration:
         return replace(verdict, growing=growing, besides=verdict.besides + found_out)
 
     def _run(
-        self, space: Space, judge: Callable[[], ClaimEvaluator], tell: Tell, roots: list[int]
+        self, space: Space, judge: Callable[[], StateEvaluator], tell: Tell, roots: list[int]
     ) -> tuple[Searching, str]:
         """Run the search. Returns it with what it adds to the bound, as a clause."""
         if self.reduction:
@@ -368,3 +362,70 @@ def is_interrupt(failure: RuleFailed) -> bool:
 def in_rule(failure: RuleFailed) -> str:
     """The interrupt of a rule as the reason why a search ended."""
     return f"{INTERRUPT}: {failure}"
+
+
+# -- what a search must track ------------------------------------------------------------------------------------------
+# Repeats a search until it has kept all that its claims read, and leaves out the claims for which it cannot.
+
+
+def judged(
+    claim: Claim | Eventually, bound: Bound, search: Callable[[Claim | Eventually, Aspects], Verdict]
+) -> Verdict:
+    """The verdict of the first search that lacks nothing. It is no proof if a claim was left out."""
+    aspects: Aspects = frozenset()
+    unjudged: tuple[Unjudged, ...] = ()
+    while True:
+        try:
+            verdict = search(claim, aspects)
+        except AspectNotTracked as asked:
+            aspects |= {asked.aspect}
+        except Unseen as unseen:
+            invariants = claim.invariants if isinstance(claim, Always) else ()
+            others = tuple(each for each in invariants if each is not unseen.claim)
+            unjudged += (Unjudged(unseen.name, unseen.sentence),)
+            if not isinstance(claim, Always) or len(others) in (0, len(invariants)):
+                return Verdict(Ruling.NOT_JUDGED, claim, bound, Progress(), unjudged=unjudged)
+            claim = replace(claim, invariants=others)
+        else:
+            ruling = Ruling.NOT_JUDGED if unjudged and verdict.proved else verdict.ruling
+            return replace(verdict, ruling=ruling, unjudged=unjudged)
+
+
+def delivering_all(bound: Bound, aspects: Aspects) -> Bound:
+    """The bound without `skip_ignored`, if a claim would notice messages and timers that stay where they are."""
+    noticed = bound.network != "set" and aspects & {"at_rest", "timeouts"}
+    return replace(bound, skip_ignored=False) if noticed else bound
+
+
+# -- settings that do not go together ----------------------------------------------------------------------------------
+# Which settings of a search go together: the one table of those that do not, each with the reason.
+
+REDUCTIONS = ("symmetry", "partial order")
+ORDERS = ("depth first", "random walks")
+PARTLY = ("prune", "commute", "until", "after", *ORDERS)
+"""Settings with which a search is not one breadth-first search of all states, from the first step on."""
+
+REFUSED = (
+    (("eventually",), (*PARTLY, *REDUCTIONS, "steps"), "it looks for cycles among all states, from the first step on"),
+    (REDUCTIONS, (*PARTLY, "engine numpy"), "it needs a breadth-first search in Python, from the first step on"),
+    (("symmetry",), ("partial order",), "a search can use one reduction"),
+    (
+        ("partial order",),
+        ("losses", "duplicates", "cuts", "resets"),
+        "it delivers messages earlier than they would arrive",
+    ),
+    (("partial order",), ("network set", "network fifo"), "it works on a bag network only"),
+    (ORDERS, ("engine numpy",), "numpy searches whole levels"),
+    (("depth first",), ("steps",), "it would miss the states behind one that it first reaches late"),
+    (("after",), ("network set",), "all messages sent before would still have to be in flight"),
+)
+"""Each of the first settings is refused with any of the second, for this reason."""
+
+
+def refuse_conflicts(used: Collection[str]) -> None:
+    """Raise ValueError, with a sentence, if two of these settings do not go together."""
+    for ones, others, reason in REFUSED:
+        one = next((name for name in ones if name in used), None)
+        clashing = [name for name in others if name in used]
+        if one and clashing:
+            raise ValueError(f"{one} does not go with {', '.join(clashing)}: {reason}")

@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from functools import reduce
 
 from consensus_lab.check.claims import Predicate, Sometimes, in_words
+from consensus_lab.check.engine.aspects import Aspects
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.kept import Aspects
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.search import Found, Search, Tell
 from consensus_lab.check.engine.select_engine import run_to_its_end
 from consensus_lab.check.engine.state_space import Past, Space
@@ -100,7 +100,7 @@ class StageFailed(Exception):
 class GoalCollector:
     """Checks the states of a stage: collects those in which the goal holds, and does not search on from there."""
 
-    def __init__(self, judge: ClaimEvaluator) -> None:
+    def __init__(self, judge: StateEvaluator) -> None:
         self._judge = judge
         self.gathered: dict[int, None] = {}
 
@@ -133,7 +133,7 @@ class EarlierStages:
         roots = [self._beginning.state(space)]
         space.past = self._beginning.past
         for stage, after in zip(stages, afters, strict=True):
-            gathering = GoalCollector(ClaimEvaluator(space, Sometimes(stage.goal), self._aspects))
+            gathering = GoalCollector(StateEvaluator(space, Sometimes(stage.goal), self._aspects))
             search = run_to_its_end(Search(space, gathering, self._budget, self._tell, roots))
             if search.found or search.stopped or not gathering.gathered:
                 raise StageFailed(stage, search)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from consensus_lab.check.claims import Claim
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.repeated_steps import ADVICE
+from consensus_lab.check.engine.local_states import ADVICE
 from consensus_lab.check.engine.search import Found
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import NOT_FAILED, Failed

@@ -11,11 +11,10 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.check.claims import Claim, Predicate, in_words
-from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.memory_usage import MEGABYTE
+from consensus_lab.check.engine.bounds import MEGABYTE, Bound
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
-from consensus_lab.check.liveness.eventually import Eventually
+from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.story import Story
 
 WITHIN = "within this bound"

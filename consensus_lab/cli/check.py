@@ -13,15 +13,12 @@ import click
 from consensus_lab.analysis import goals
 from consensus_lab.check import Exploration, Ruling, Unfreezable, explore
 from consensus_lab.check.claims import Always, Claim
-from consensus_lab.check.engine.bounds import FAULTS, NETWORKS, TIMERS
-from consensus_lab.check.engine.depth_first import ORDERS
-from consensus_lab.check.engine.memory_usage import MEGABYTE
-from consensus_lab.check.engine.repeated_steps import NotDeterministic
-from consensus_lab.check.engine.search import Progress
+from consensus_lab.check.engine.bounds import FAULTS, MEGABYTE, NETWORKS, TIMERS
+from consensus_lab.check.engine.local_states import NotDeterministic
+from consensus_lab.check.engine.search import ORDERS, Progress
 from consensus_lab.check.engine.select_engine import ENGINES
 from consensus_lab.check.fuzz.counterexample import in_few_lines
-from consensus_lab.check.liveness.eventually import Eventually
-from consensus_lab.check.liveness.fairness import FAIRNESS, Fairness
+from consensus_lab.check.liveness import FAIRNESS, Eventually, Fairness
 from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, example

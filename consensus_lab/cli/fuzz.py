@@ -16,7 +16,7 @@ import click
 from consensus_lab.check import Unfreezable
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import count
-from consensus_lab.check.engine.repeated_steps import NotDeterministic
+from consensus_lab.check.engine.local_states import NotDeterministic
 from consensus_lab.check.fuzz import (
     KINDS,
     SCHEDULES,
@@ -33,7 +33,7 @@ from consensus_lab.check.fuzz.counterexample import LINES
 from consensus_lab.check.fuzz.fault_profile import COUNTED, REACTIONS
 from consensus_lab.check.fuzz.report import more_failures, searched
 from consensus_lab.check.fuzz.schedules import usual_schedule
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, example, fail
@@ -315,7 +315,7 @@ def filed_as(name: str) -> Iterator[None]:
 
 def tell_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
     """Search for a shorter run with the same faults, and print it."""
-    if isinstance(failure.error, ClaimFailed) and failure.error.repaired is not None:
+    if isinstance(failure.error, InvariantViolated) and failure.error.repaired is not None:
         click.echo("\n" + tr("--shortest searches for a violated invariant; this run failed a claim about its end."))
         return
     click.echo(in_clauses("\nSearching for the shortest failing run with at most these faults and timeouts ..."))

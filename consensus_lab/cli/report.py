@@ -46,7 +46,7 @@ def print_steps(
 
 def _changes(steps: Sequence[WorldStep]) -> Iterator[str]:
     """For each step, the new values of a server's fields. A restart is compared with the state before the crash."""
-    from consensus_lab.check.fuzz.wording import Detail, written
+    from consensus_lab.check.fuzz.retelling import Detail, written
 
     with unnoticed():
         known = dict(World.of(steps[0].world.cast).processes)

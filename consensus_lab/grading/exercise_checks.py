@@ -15,10 +15,9 @@ from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.fuzz.replay import Player
-from consensus_lab.check.fuzz.shortening import Shortener, failing_prefix, raising, refuting
+from consensus_lab.check.fuzz.shortening import Player, Shortener, failing_prefix, raising, refuting
 from consensus_lab.check.fuzz.storms import FailedRun, Storms
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.grading.findings import (
     Finding,
     NeverEnds,
@@ -474,7 +473,7 @@ def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRu
     player, error = Player(cast, conditions.clocks), failed.error
     if isinstance(error, RuleRaised) and not failed.is_endless:
         fails = raising(error.failure.rule)
-    elif isinstance(error, ClaimFailed) and error.violation.invariant in cast.invariants:
+    elif isinstance(error, InvariantViolated) and error.violation.invariant in cast.invariants:
         fails = refuting(error.violation.invariant, player)
     else:
         return failed

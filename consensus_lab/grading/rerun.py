@@ -77,7 +77,7 @@ def _difference(run: Replayed) -> list[str]:
 
 def _progress(run: Replayed, claim: Invariant) -> Verdict:
     """The recorded steps never deliver what new code sends. So a run that has changed is continued fairly."""
-    from consensus_lab.check.fuzz.replay import Player
+    from consensus_lab.check.fuzz.shortening import Player
     from consensus_lab.check.fuzz.stalls import MOST_EVENTS, Waiter
     from consensus_lab.scenarios.debugging import unnoticed
 

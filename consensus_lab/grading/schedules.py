@@ -16,7 +16,7 @@ from typing import NamedTuple, NoReturn
 
 from consensus_lab.check import Exploration
 from consensus_lab.check.claims import Always, Quiescent
-from consensus_lab.check.engine.network_encoding import LimitReached
+from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.grading.exercise_checks import Finding, answer_to, begin, raised
 from consensus_lab.language.sentences import in_clauses, tr, translated

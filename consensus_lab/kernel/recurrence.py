@@ -2,7 +2,7 @@
 
 If every ballot of one state is higher than that of another state by the same amount, both states have the same future.
 So a run in which ballots grow for ever can return to the same situation. A protocol says which numbers are of this
-kind, and `check.liveness.quotient` uses that to find runs that never end.
+kind, and `check.liveness` uses that to find runs that never end.
 """
 
 from __future__ import annotations

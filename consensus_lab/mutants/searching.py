@@ -7,7 +7,7 @@ from typing import Any
 
 from consensus_lab.check import Exploration, Verdict, explore
 from consensus_lab.check.claims import Predicate
-from consensus_lab.check.liveness.goals import everyone_decides
+from consensus_lab.check.liveness import everyone_decides
 from consensus_lab.kernel import Cast, Invariant, View
 from consensus_lab.mutants import Mutant, Search
 from consensus_lab.scenarios.catalogue import protocol as package_of

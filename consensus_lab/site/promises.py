@@ -6,9 +6,8 @@ from html import escape
 
 from consensus_lab.analysis.histories import ServedHistory, history_named
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, HistoryVerdict, Model, judge, minimise, weaker
-from consensus_lab.check.linearizability.drawing import svg, svg_of
 from consensus_lab.check.linearizability.history import History
-from consensus_lab.check.linearizability.timeline import as_text, drawn, timeline
+from consensus_lab.check.linearizability.timeline import as_text, drawn, svg, svg_of, timeline
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.site.sources import SOURCES, BuildFailed

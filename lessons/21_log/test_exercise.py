@@ -11,7 +11,7 @@ from itertools import product
 import log_plots as plots
 import pytest
 
-from consensus_lab.check.fuzz.directed import Directed
+from consensus_lab.check.fuzz.plots import Directed
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.exercise_checks import trace_of
 from consensus_lab.grading.findings import NotWritten, Refuted

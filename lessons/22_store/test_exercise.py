@@ -11,7 +11,7 @@ import pytest
 import store_plots as plots
 
 from consensus_lab.analysis.store_cast import cast
-from consensus_lab.check.fuzz.directed import Directed
+from consensus_lab.check.fuzz.plots import Directed
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.projects import stage

@@ -7,9 +7,7 @@ import networkx
 
 from consensus_lab.check import Exploration, Verdict
 from consensus_lab.check.engine.bounds import Bound, Budget, Timers
-from consensus_lab.check.liveness.components import tarjan
-from consensus_lab.check.liveness.eventually import Eventually, LivenessSearch
-from consensus_lab.check.liveness.goals import everyone_decides
+from consensus_lab.check.liveness import Eventually, LivenessSearch, everyone_decides, tarjan
 from consensus_lab.kernel import Cast
 from consensus_lab.protocols import paxos, three_phase_commit, two_phase_commit
 from consensus_lab.sim import World

@@ -5,7 +5,7 @@ All times are processor time. "On copies" is the same campaign if every step is 
 
 import time
 
-from consensus_lab.check.fuzz import SCHEDULES, Campaign, cached_nodes, menu_of
+from consensus_lab.check.fuzz import SCHEDULES, Campaign, menu_of, nodes
 from consensus_lab.kernel import Cast
 from consensus_lab.scenarios.targets import cast_of
 from tests.check.fuzz import raft
@@ -23,11 +23,11 @@ def speed(cast: Cast, schedule: str, seeds: int) -> float:
 
 
 def speed_on_copies(cast: Cast, schedule: str, seeds: int) -> float:
-    usual, cached_nodes.MOST_MISSES = cached_nodes.MOST_MISSES, 1.0
+    usual, nodes.MOST_MISSES = nodes.MOST_MISSES, 1.0
     try:
         return speed(cast, schedule, seeds)
     finally:
-        cached_nodes.MOST_MISSES = usual
+        nodes.MOST_MISSES = usual
 
 
 def refutation(bug: type[raft.Server]) -> str:

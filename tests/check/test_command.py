@@ -10,8 +10,8 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.check.engine import numpy_search, select_engine
+from consensus_lab.check.engine.parallel import Threads
 from consensus_lab.check.engine.search import Progress
-from consensus_lab.check.engine.threads import Threads
 from consensus_lab.cli import check, main, progress_line
 from consensus_lab.mutants import two_phase_commit as wrong_answers
 from tests.conftest import REPO

@@ -11,7 +11,7 @@ import pytest
 from consensus_lab.check import Exploration, Falsified, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.engine.select_engine import Engine, run
 from consensus_lab.kernel import Cast, Links, Process
@@ -53,7 +53,7 @@ def test_two_phase_of_the_tla_examples(managers: int, counts: tuple[int, int, in
 )
 def test_paxos_of_the_tla_examples(values: int, ballots: int, counts: tuple[int, int, int]) -> None:
     space = paxos_tla.space(values, ballots)
-    search = run("auto", space, ClaimEvaluator(space, Always(space.cast.invariants)), Budget())
+    search = run("auto", space, StateEvaluator(space, Always(space.cast.invariants)), Budget())
     assert search.found is None
     assert counts_of(search.progress) == counts
 

@@ -5,8 +5,7 @@ from itertools import permutations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.check.engine.decision_order import DecisionOrder
-from consensus_lab.check.engine.packed_state import Field
+from consensus_lab.check.engine.packed_state import DecisionOrder, Field
 from consensus_lab.kernel import Decision
 from consensus_lab.kernel.invariant import Commute
 

@@ -8,8 +8,8 @@ import pytest
 from consensus_lab.check import Bound, Exploration, Falsified, NotProved, Ruling, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.depth_first import DepthFirst, RandomWalks
+from consensus_lab.check.engine.evaluator import StateEvaluator
+from consensus_lab.check.engine.search import DepthFirst, RandomWalks
 from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.kernel import Cast, View
@@ -28,7 +28,7 @@ SMALL = [name for name in SPACES if name != "TwoPhase, N=5"]
 def both_ways(name: str) -> tuple[Searching, Searching]:
     cast, bound, options = SPACES[name]
     spaces = [Space(cast, bound, commute=options.get("commute")) for _ in range(2)]
-    level, deep = (ClaimEvaluator(space, Always((fine,)), prune=options.get("prune")) for space in spaces)
+    level, deep = (StateEvaluator(space, Always((fine,)), prune=options.get("prune")) for space in spaces)
     return (
         run("python", spaces[0], level, Budget(100_000)),
         run_to_its_end(DepthFirst().search(spaces[1], deep, Budget(100_000), None, None)),
@@ -110,7 +110,7 @@ def test_random_walks_prove_nothing() -> None:
     assert "50 random walks of seed 1" in refused.value.verdict.bounded_by
 
 
-class Witness(ClaimEvaluator):
+class Witness(StateEvaluator):
     """Notes every state that is looked at."""
 
     def __init__(self, space: Space) -> None:

@@ -4,8 +4,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.check.engine.fingerprints import PRIME, fingerprint, plus
-from consensus_lab.check.engine.hash_tables import UNKNOWN, KeyMap, Keys, KeyTable
+from consensus_lab.check.engine.hash_tables import PRIME, UNKNOWN, KeyMap, Keys, KeyTable, fingerprint, plus
 
 numbers = st.integers(-(2**300), 2**300)
 batches = st.lists(st.lists(st.integers(1, 2**64 - 1) | st.integers(1, 40), max_size=60), max_size=8)

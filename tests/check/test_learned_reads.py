@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from consensus_lab.check import Falsified, explore
 from consensus_lab.check.claims import Always, Sometimes
 from consensus_lab.check.engine.bounds import Bound, Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.search import Search
 from consensus_lab.check.engine.select_engine import Engine, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
@@ -139,7 +139,7 @@ def test_a_claim_is_asked_once_for_each_value_of_what_it_reads(engine: Engine, w
 def apart(cast: Cast, *claims: Invariant) -> tuple[int, int]:
     """How many of the first states of a search look different, and how many of these the claims can tell apart."""
     space = Space(cast, Bound(timeouts=0))
-    evaluator = ClaimEvaluator(space, Always(claims), frozenset({"at_rest", "faults"}), learns=True)
+    evaluator = StateEvaluator(space, Always(claims), frozenset({"at_rest", "faults"}), learns=True)
     states: list[int] = []
     evaluator.first_decisive = states.extend  # type: ignore[method-assign, assignment]
     run_to_its_end(Search(space, evaluator, Budget(5_000)))

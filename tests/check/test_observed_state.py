@@ -12,9 +12,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.check.claims import Always, Quiescent
+from consensus_lab.check.engine.aspects import AspectNotTracked
 from consensus_lab.check.engine.bounds import Bound, Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.kept import AspectNotKept
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.search import Search
 from consensus_lab.check.engine.select_engine import run_to_its_end
 from consensus_lab.check.engine.state_space import Space
@@ -34,7 +34,7 @@ CASTS: Mapping[str, tuple[Any, Mapping[str, Any]]] = {
 }
 
 
-class Recording(ClaimEvaluator):
+class Recording(StateEvaluator):
     """Writes down its answers, and goes on after a violation."""
 
     def __init__(self, *given: Any, **named: Any) -> None:
@@ -54,7 +54,7 @@ def check_answers(cast: Cast, claim: Always, bound: Bound) -> int:
             evaluator = Recording(space, claim, aspects, learns=True)
             run_to_its_end(Search(space, evaluator, Budget(STATES)))
             break
-        except AspectNotKept as asked:
+        except AspectNotTracked as asked:
             aspects |= {asked.aspect}
     viewer = StateViewer(space, aspects)
 

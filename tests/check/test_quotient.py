@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consensus_lab.check.liveness.quotient import Freezer, shifted_machine
+from consensus_lab.check.liveness import Freezer, shifted_machine
 from consensus_lab.check.reachable import identity
 from consensus_lab.kernel import Cast, Recurrence
 from consensus_lab.protocols import paxos

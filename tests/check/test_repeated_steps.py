@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.check import explore
-from consensus_lab.check.engine.repeated_steps import NotDeterministic
+from consensus_lab.check.engine.local_states import NotDeterministic
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.cli import main
 from consensus_lab.kernel import Context

@@ -13,8 +13,7 @@ from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.search import Search
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.stages import used, world_of
-from consensus_lab.check.symmetry.orbits import freeze_by_destination
-from consensus_lab.check.symmetry.symmetric_roles import Family, families
+from consensus_lab.check.symmetry import Family, families, freeze_by_destination
 from consensus_lab.kernel import Cast, Context, View, upon
 from consensus_lab.mutants import Mutant, bank
 from consensus_lab.mutants.searching import ask, exploration

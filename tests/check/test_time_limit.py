@@ -14,7 +14,7 @@ from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.engine.select_engine import LARGE
 from consensus_lab.check.fuzz import Campaign
-from consensus_lab.check.liveness.eventually import Eventually
+from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.cli.fuzz import played
 from consensus_lab.kernel import Process, View

@@ -5,7 +5,7 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, as_invariant
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
-from consensus_lab.check.liveness.eventually import Eventually
+from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.kernel import Cast
 from consensus_lab.scenarios.catalogue import make_cast

@@ -15,14 +15,12 @@ from hypothesis import strategies as st
 
 from consensus_lab.check import Budget, Exploration, Ruling, Verdict, explore
 from consensus_lab.check.claims import Always, Claim, Sometimes, as_invariant
-from consensus_lab.check.engine import helper_processes, select_engine, threads
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine import parallel, select_engine
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.hash_tables import KeyTable, SplitKeyTable
-from consensus_lab.check.engine.helper_processes import Helpers
-from consensus_lab.check.engine.numpy_invariants import ClaimAnswers
-from consensus_lab.check.engine.numpy_states import Columns
+from consensus_lab.check.engine.numpy_search import Columns, RowEvaluator
+from consensus_lab.check.engine.parallel import Helpers, Threads
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.threads import Threads
 from consensus_lab.mutants import bank
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit
 from tests.check.models import single_copy, two_phase
@@ -42,9 +40,9 @@ def forked(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
         return helpers[-1]
 
     monkeypatch.setattr(os, "fork", listed_fork)
-    monkeypatch.setattr(threads, "SHORTEST", 50)
+    monkeypatch.setattr(parallel, "SHORTEST", 50)
     for name, value in {"FEWEST": 1, "START": 0, "START_PER_BYTE": 0, "SHARE": 0}.items():
-        monkeypatch.setattr(helper_processes, name, value)
+        monkeypatch.setattr(parallel, name, value)
     yield helpers
     assert set(threading.enumerate()) <= set(before)
     for helper in helpers:
@@ -122,7 +120,7 @@ def test_a_helper_does_not_show_a_claim_an_order_of_decisions_that_it_does_not_k
     asked = []
     exploration = SEARCHES["the order of decisions"]()
     space = Space(exploration.cast, exploration.bound, commute=commute)
-    answers = ClaimAnswers(Columns(space), ClaimEvaluator(space, Always((fine,))), Threads())
+    answers = RowEvaluator(Columns(space), StateEvaluator(space, Always((fine,))), Threads())
     with pytest.raises(IndexError):
         answers._answer(asked.append, 1_000 * space.decision_order.field.unit)
     assert not asked
@@ -239,7 +237,7 @@ def test_a_helper_that_has_learned_something_passes_on_no_answer() -> None:
 def test_answers_of_an_earlier_round_do_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     with closing(Helpers(is_odd, int, 3)) as helpers:
         assert helpers.answers(NUMBERS) == ODD
-        monkeypatch.setattr(helper_processes, "START", 1e9)  # the same helpers go on
+        monkeypatch.setattr(parallel, "START", 1e9)  # the same helpers go on
         for first in range(30):
             assert helpers.answers(range(first, first + 500)) == list(map(is_odd, range(first, first + 500)))
 

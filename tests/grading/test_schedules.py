@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, Quiescent
-from consensus_lab.check.liveness.goals import everyone_decides
+from consensus_lab.check.liveness import everyone_decides
 from consensus_lab.grading.authoring.wrong_answers import WRONG_SCHEDULES
 from consensus_lab.grading.exercise_checks import NotWritten, Refuted
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played

@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
+from consensus_lab.check.fuzz.nodes import CachedNodes
 from consensus_lab.kernel import CLIENT, Cast, Context, Process, message, upon
 from consensus_lab.sim import RuleFailed, Submit, World
 from consensus_lab.sim.lazy_copy import completed, lazy_copy

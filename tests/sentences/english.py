@@ -46,9 +46,11 @@ from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VE
 
 WORDS = re.compile(r"(?<![\w{.])[a-z]+(?![\w}.=(])")
 """The plain words in a text."""
-CHECKER = ("claims.py", "engine/bounds.py", "liveness/fairness.py", "liveness/fair_cycles.py")
+CHECKER = ("claims.py", "engine/bounds.py", "liveness.py")
 """Modules of the model checker whose texts are in its verdicts."""
-UNSAID = re.compile(r"must be|World|nothing to check|^[,{]\w*[ }]|and$|^disk loss")
+UNSAID = re.compile(
+    r"must be|World|nothing to check|^[,{]\w*[ }]|and$|^disk loss|^/|use fuzz|as one$|another goal|for cycles"
+)
 """In these modules, but in no verdict: errors, and parts of the sentences below."""
 REASONS = (
     "protocols/*/invariants.py",

@@ -14,10 +14,8 @@ from operator import or_
 from typing import NamedTuple
 
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.fifo_links import Queues
 from consensus_lab.check.engine.local_states import Packet
-from consensus_lab.check.engine.network_encoding import ConnectionChanges
-from consensus_lab.check.engine.packed_state import CachedByPart
+from consensus_lab.check.engine.packed_state import CachedByPart, ConnectionChanges, Queues
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync
 
 Deltas = tuple[int, ...]

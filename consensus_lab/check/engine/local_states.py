@@ -18,9 +18,9 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_effect, freeze_message, freeze_pending, freeze_process
-from consensus_lab.check.engine.repeated_steps import NotDeterministic, Repeater
-from consensus_lab.check.engine.shared_changes import SharedChanges, watching
+from consensus_lab.check.shared_state import SharedChanges, watching
 from consensus_lab.kernel import CLIENT, Address, Cast, Links, Node, Process
+from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.kernel.notation import alike
 from consensus_lab.kernel.process import constants
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, Wipe, World
@@ -314,3 +314,42 @@ def freeze_owed(machine: Machine) -> tuple[Hashable, ...]:
     """The open work of a running machine: records to write, effects that wait for the disk, and running timers."""
     assert machine.node is not None
     return *freeze_pending(machine.node), frozenset(freeze_message(armed.timer) for armed in machine.timers)
+
+
+# -- rules that are not deterministic ----------------------------------------------------------------------------------
+# Finds rules of the user that do not do the same again for the same message in the same state.
+#
+# A rule may use random numbers, a clock, or a counter outside its object. Then a search, which runs each step once and
+# remembers the outcome, proves nothing. So the first steps of each class that does not belong to this package are taken
+# twice. Reading the code finds more (see `check.lint`), but not what a rule calls elsewhere.
+
+MOST_REPEATED = 10_000
+"""Steps that one search or campaign takes twice. They take about a second."""
+ADVICE = (
+    "A rule may depend only on its own fields and its message, not on random numbers, a clock, or a counter outside "
+    "its object: 'consensus-lab lint' looks for them"
+)
+
+
+class NotDeterministic(ValueError):
+    """A rule did something else when it was repeated."""
+
+    @classmethod
+    def of_step(cls, process: Process | None, choice: Choice) -> NotDeterministic:
+        """Repeating this choice in the same state did something else."""
+        name = type(process).__name__
+        return cls(f"{name} is not deterministic: '{choice}' did something else the second time. {ADVICE}")
+
+
+class Repeater:
+    """Says which steps to take twice."""
+
+    def __init__(self) -> None:
+        self._left = MOST_REPEATED
+
+    def wants(self, process: Process | None) -> bool:
+        """Whether to repeat a step of this process. Counts it."""
+        if process is None or not self._left or type(process).__module__.startswith(SHIPPED):
+            return False
+        self._left -= 1
+        return True

@@ -13,27 +13,531 @@ thirds or more of all local states, so both processes would run most of the rule
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import NamedTuple
+from functools import partial
+from itertools import count
+from operator import itemgetter, or_
+from typing import Any, Generic, NamedTuple, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.fingerprints import fingerprint
-from consensus_lab.check.engine.hash_tables import Keys, Numbers, Rows, SplitKeyTable
+from consensus_lab.check.engine.cached_moves import CachedMove
+from consensus_lab.check.engine.evaluator import StateEvaluator
+from consensus_lab.check.engine.hash_tables import (
+    MIXING,
+    UNKNOWN,
+    KeyMap,
+    Keys,
+    Numbers,
+    Rows,
+    SplitKeyTable,
+    fingerprint,
+    paired,
+    plus,
+)
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.network_encoding import LimitReached
-from consensus_lab.check.engine.numpy_invariants import ClaimAnswers
-from consensus_lab.check.engine.numpy_moves import MoveEffects
-from consensus_lab.check.engine.numpy_states import Columns
+from consensus_lab.check.engine.packed_state import RESTING, LimitReached
+from consensus_lab.check.engine.parallel import Helpers, Threads
 from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, Tell, raised, uncollected
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.threads import Threads
 from consensus_lab.sim import Choice
+
+# -- states ------------------------------------------------------------------------------------------------------------
+# States as rows of small numbers: one number for what each node sees of the state, and one for the order of decisions.
+#
+# The nodes' views overlap, and together they are the whole state. So each state has exactly one row. What a move adds
+# to a view has a number, too, and the sum of a view and an addition is worked out once.
+
+Part = TypeVar("Part", bound=Hashable)
+Thing = TypeVar("Thing")
+NOTHING = 0
+"""The number of an addition that changes nothing."""
+
+
+class GrowingArray:
+    """A numpy array that grows at its end."""
+
+    def __init__(self, kind: type[np.generic] = np.int32) -> None:
+        self.length = 0
+        self._room: NDArray[Any] = np.zeros(256, kind)
+
+    def extend(self, values: Sequence[int] | NDArray[Any]) -> None:
+        """Append these values."""
+        end = self.length + len(values)
+        if end > len(self._room):
+            self._room = np.concatenate([self._room, np.zeros(max(end, len(self._room)), self._room.dtype)])
+        self._room[self.length : end] = values
+        self.length = end
+
+    @property
+    def array(self) -> NDArray[Any]:
+        """The whole array. Write to it only before the next `extend`, which may move it."""
+        return self._room[: self.length]
+
+
+class PartValues(Generic[Thing]):
+    """A value for each part, worked out when the part is first met."""
+
+    def __init__(self, parts: list[Thing], find: Callable[[Thing], int], kind: type[np.generic] = np.int32) -> None:
+        self._parts = parts
+        self._find = find
+        self._found = GrowingArray(kind)
+
+    def all(self) -> NDArray[Any]:
+        """The values of all parts so far."""
+        self._found.extend([self._find(part) for part in self._parts[self._found.length :]])
+        return self._found.array
+
+    def of(self, numbers: Numbers | Rows) -> NDArray[Any]:
+        """The values of these parts."""
+        return self.all().take(numbers)
+
+
+class Column(Generic[Part]):
+    """One part of every state.
+
+    The parts are numbered in the order in which they are met, and so are the additions to them.
+    """
+
+    def __init__(self, plus: Callable[[Part, Any], Part]) -> None:
+        self.parts: list[Part] = []
+        self._numbers: dict[Part, int] = {}
+        self._plus = plus
+        self._additions: list[Any] = [None]
+        self._addition_numbers: dict[Any, int] = {}
+        self._sums = KeyMap()
+
+    def number(self, part: Part) -> int:
+        """The number of this part."""
+        number = self._numbers.setdefault(part, len(self.parts))
+        if number == len(self.parts):
+            self.parts.append(part)
+        return number
+
+    def addition(self, added: Any) -> int:
+        """The number of an addition; NOTHING if it changes nothing."""
+        if not added:
+            return NOTHING
+        number = self._addition_numbers.setdefault(added, len(self._additions))
+        if number == len(self._additions):
+            self._additions.append(added)
+        return number
+
+    def after(self, numbers: Numbers, additions: Numbers) -> Numbers:
+        """The parts after these additions; UNKNOWN where a sum is new. Changes the array itself, and not the column."""
+        changed = np.flatnonzero(additions != NOTHING)
+        numbers[changed] = self._sums.get(paired(numbers.take(changed), additions.take(changed)))
+        return numbers
+
+    def sums(self, numbers: Numbers, additions: Numbers) -> Numbers:
+        """The numbers of the sums of these parts and additions."""
+        keys = paired(numbers, additions)
+        sums = self._sums.get(keys)
+        missing = np.flatnonzero(sums == UNKNOWN)
+        if len(missing):
+            new, first, back = np.unique(keys[missing], return_index=True, return_inverse=True)
+            pairs = zip(numbers[missing[first]].tolist(), additions[missing[first]].tolist(), strict=True)
+            found = [self.number(self._plus(self.parts[part], self._additions[added])) for part, added in pairs]
+            self._sums.set(new, np.array(found, np.int32))
+            sums[missing] = np.array(found, np.int32)[back]
+        return sums
+
+
+class Columns:
+    """The columns of a space: one for each node and, if it is kept, one for the order of decisions."""
+
+    def __init__(self, space: Space) -> None:
+        self.space = space
+        self.nodes: list[Column[int]] = [Column(int.__add__) for _ in space.masks]
+        self.all: list[Column[int]] = list(self.nodes)
+        if space.decision_order:
+            self.all.append(Column(space.decision_order.after))
+        self._crowded = [PartValues(column.parts, self._is_crowded, np.bool_) for column in self.nodes]
+
+    def row(self, state: int) -> list[int]:
+        """A state as a row of numbers."""
+        row = [column.number(state & mask) for column, mask in zip(self.nodes, self.space.masks, strict=True)]
+        history = self.space.decision_order
+        return [*row, self.all[-1].number(history.field.read(state))] if history else row
+
+    def states(self, columns: Sequence[Numbers], rows: Rows, instead: Sequence[list[int]] = ()) -> list[int]:
+        """The states of these rows. `instead`: for each node, what to put together in place of its parts."""
+        states = [0] * len(rows)
+        for parts, numbers in zip(instead or [column.parts for column in self.nodes], columns, strict=False):
+            states = list(map(or_, states, map(parts.__getitem__, numbers[rows].tolist())))
+        if self.space.decision_order:
+            histories, unit = self.all[-1].parts, self.space.decision_order.field.unit
+            states = [state + histories[n] * unit for state, n in zip(states, columns[-1][rows].tolist(), strict=True)]
+        return states
+
+    def crowded(self, node: int, numbers: Numbers) -> NDArray[np.bool_]:
+        """For each of these parts of a node, whether it has too many equal messages in flight."""
+        return self._crowded[node].of(numbers)
+
+    def _is_crowded(self, part: int) -> int:
+        flight = self.space.network
+        return bool((part + flight.bias) & flight.guard)
+
+
+# -- moves -------------------------------------------------------------------------------------------------------------
+# The moves out of rows of numbers. What a move adds to a state is its effect, and equal effects share a number.
+#
+# There are few effects: a thousand serve a million states.
+
+Result = TypeVar("Result")
+
+
+class Effect(NamedTuple):
+    """The addition of a move."""
+
+    node: int  # the node that moves
+    delta: int  # added to the state
+    decided: tuple[int, ...] = ()  # added to the order of decisions
+
+
+class MoveLists:
+    """Lists of effects, end to end in one array. Each is the moves of a node that sees something, and has a number."""
+
+    def __init__(self) -> None:
+        self._counts, self._ends, self._lengths = (GrowingArray(np.intp) for _ in range(3))  # by list
+        self._effects = GrowingArray(np.intp)  # `take` would convert any other kind of index each time
+        self.extend([(0, [])])  # number 0 is the empty list
+
+    def __len__(self) -> int:
+        return self._counts.length
+
+    def extend(self, lists: Sequence[tuple[int, list[int]]]) -> None:
+        """Add lists: of each the number of moves, and the effects of those that have one."""
+        lengths = np.array([len(effects) for _, effects in lists], np.int32)
+        self._ends.extend(self._effects.length + np.cumsum(lengths))
+        self._lengths.extend(lengths)
+        self._counts.extend([moves for moves, _ in lists])
+        self._effects.extend([effect for _, effects in lists for effect in effects])
+
+    def moves(self, lists: Rows) -> tuple[int, Rows, Rows]:
+        """The number of moves in these lists; and for each move with an effect, its list's index and the effect."""
+        lengths = self._lengths.array.take(lists)
+        which = np.repeat(np.arange(len(lists)), lengths)
+        places = (self._ends.array.take(lists) - np.cumsum(lengths)).take(which)
+        places += np.arange(len(which))
+        return int(self._counts.array.take(lists).sum()), which, self._effects.array.take(places)
+
+
+class MoveTable:
+    """The list of moves of one node for everything that it may see. Views with the same moves share a list."""
+
+    def __init__(
+        self,
+        lists: MoveLists,
+        parts: list[int],
+        essence: Callable[[int], int],
+        find: Callable[[int], tuple[int, list[int]]],
+    ) -> None:
+        self._lists = lists
+        self._parts = parts
+        self._essence = essence  # the smallest part with the same moves
+        self._find = find  # the number of moves, and their effects
+        self._of_part = GrowingArray()  # the number of a list, by the number of the part
+        self._of_essence: dict[int, int] = {}
+
+    def lists_of(self, numbers: Numbers) -> Numbers:
+        """The numbers of the lists of these parts."""
+        self._of_part.extend(np.full(len(self._parts) - self._of_part.length, UNKNOWN))
+        lists: Numbers = self._of_part.array.take(numbers)
+        missing = np.flatnonzero(lists == UNKNOWN)
+        if len(missing):
+            new, back = np.unique(numbers[missing], return_inverse=True)
+            self._of_part.array[new] = found = np.array(self._found([self._parts[number] for number in new.tolist()]))
+            lists[missing] = found[back]
+        return lists
+
+    def _found(self, parts: list[int]) -> list[int]:
+        """The numbers of the lists of parts that are met for the first time."""
+        essences = list(map(self._essence, parts))
+        new = [essence for essence in dict.fromkeys(essences) if essence not in self._of_essence]
+        self._of_essence.update(zip(new, count(len(self._lists))))
+        self._lists.extend(list(map(self._find, new)))
+        return [self._of_essence[essence] for essence in essences]
+
+
+class Moves(NamedTuple):
+    """The moves out of some rows."""
+
+    number: int  # those without an effect included
+    rows: Rows  # for each move with an effect: out of which row
+    effects: Rows
+    fingerprints: Keys  # of the states that they lead to
+
+    def only(self, which: Rows) -> tuple[Rows, Rows, Keys]:
+        """The rows, effects and fingerprints of some of the moves."""
+        return self.rows.take(which), self.effects.take(which), self.fingerprints.take(which)
+
+
+class MoveEffects:
+    """All effects of moves in one search, and the rows and fingerprints that they lead to."""
+
+    def __init__(self, columns: Columns, threads: Threads) -> None:
+        self.columns = columns
+        self.space = columns.space
+        self._threads = threads
+        self._all: list[Effect] = []
+        self._numbers: dict[Effect, int] = {}
+        self._plain: list[dict[int, int]] = [{} for _ in columns.nodes]  # of moves without decisions, by node and delta
+        self._added: list[list[int]] = []  # what each effect adds to each column
+        self._fingerprints = PartValues(self._all, lambda effect: fingerprint(effect.delta), np.uint64)
+        self._additions = [PartValues(self._added, itemgetter(place)) for place in range(len(columns.all))]
+        histories = columns.all[-1].parts
+        unit = self.space.decision_order.field.unit if self.space.decision_order else 0
+        self._had = PartValues(histories, lambda number: fingerprint(number * unit), np.uint64)
+        self._lacks = PartValues(histories, lambda number: fingerprint(-number * unit), np.uint64)
+        self._lists = MoveLists()
+        self._menus, self._late = self._tables(self._find), self._tables(self._find_late)
+
+    def _tables(self, find: Callable[[int, int], tuple[int, list[int]]]) -> list[MoveTable]:
+        nodes = enumerate(zip(self.columns.nodes, self.space.memos, strict=True))
+        return [MoveTable(self._lists, seen.parts, memo.essence, partial(find, node)) for node, (seen, memo) in nodes]
+
+    def moves(self, columns: Sequence[Numbers], before: Keys, then: Callable[[Moves], Result]) -> list[Result]:
+        """The moves out of these rows, which have these fingerprints, row by row, in a piece for each thread.
+
+        The thread passes its piece to `then`. Rules run only in `lists_of`, in the calling thread, where a time limit
+        or Ctrl-C can stop them.
+        """
+        found = [menu.lists_of(numbers) for menu, numbers in zip(self._menus, columns, strict=False)]
+        if self.space.bound.timers == "late":
+            still = self._still(columns)
+            for menu, numbers in zip(self._late, columns, strict=False):
+                found.append(np.zeros(len(before), np.int32))
+                found[-1][still] = menu.lists_of(numbers[still])
+        additions = self._fingerprints.all()
+
+        def expand(part: slice) -> Moves:
+            table = np.stack([lists[part] for lists in found], 1, dtype=np.intp)
+            number, rows, effects = self._lists.moves(table.ravel())
+            rows //= len(found)
+            rows += part.start
+            return Moves(number, rows, effects, plus(before.take(rows), additions.take(effects)))
+
+        if self.space.decision_order:  # it calls the user's `commute`, and numbers new orders
+            moves = expand(slice(0, len(before)))
+            self._add_decisions(moves, columns[-1])
+            return [then(moves)]
+        return self._threads.in_slices(lambda part: then(expand(part)), len(before), len(found))
+
+    def _add_decisions(self, moves: Moves, histories: Numbers) -> None:
+        """Correct the fingerprints after moves that change the order of decisions."""
+        additions = self._additions[-1].of(moves.effects)
+        decided = np.flatnonzero(additions)
+        earlier = histories[moves.rows[decided]]
+        later = self.columns.all[-1].sums(earlier, additions[decided])
+        change = plus(self._had.of(later), self._lacks.of(earlier))
+        moves.fingerprints[decided] = plus(moves.fingerprints[decided], change)
+
+    def after(self, columns: Sequence[Numbers], rows: Rows, effects: Rows) -> list[Numbers]:
+        """The rows after these effects. Threads look up the known sums. New ones need Python, and so one thread."""
+        additions = [added.all() for added in self._additions]
+
+        def known(place: int) -> tuple[Numbers, Rows]:
+            numbers = self.columns.all[place].after(columns[place].take(rows), additions[place].take(effects))
+            return numbers, np.flatnonzero(numbers == UNKNOWN)
+
+        found = self._threads.map(known, range(len(columns)), len(columns) * len(rows))
+        for column, before, added, (numbers, new) in zip(self.columns.all, columns, additions, found, strict=True):
+            if len(new):
+                numbers[new] = column.sums(before.take(rows.take(new)), added.take(effects.take(new)))
+        return [numbers for numbers, _ in found]
+
+    def move(self, number: int, state: int) -> CachedMove:
+        """A move out of this state that has this effect."""
+        effect = self._all[number]
+        moves = self.space.moves(effect.node, state & self.space.masks[effect.node])
+        return next(move for move in moves if move.allowed and (move.delta, move.decided) == effect[1:])
+
+    def _still(self, columns: Sequence[Numbers]) -> Rows:
+        """The rows in which no node acts, so that late timers fire."""
+        acting = np.zeros(len(columns[0]), np.bool_)
+        for memo, column, numbers in zip(self.space.memos, self.columns.nodes, columns, strict=False):
+            seen, rows = np.unique(numbers, return_inverse=True)
+            acting |= np.array([column.parts[number] in memo.acting for number in seen.tolist()], np.bool_)[rows]
+        return np.flatnonzero(~acting)
+
+    # -- finding ------------------------------------------------------------------------------------------------------
+
+    def _find(self, node: int, seen: int) -> tuple[int, list[int]]:
+        known = self._plain[node]
+        moves, deltas, deciding = self.space.memos[node].of_essence(seen)
+        effects = [known.get(delta) or self._number(seen, Effect(node, delta)) for delta in deltas]
+        for decided in deciding:
+            effects.append(self._number(seen, Effect(node, *decided)))
+        return moves, effects
+
+    def _find_late(self, node: int, seen: int) -> tuple[int, list[int]]:
+        self.space.timers_may_fire(seen, [self.space.cast.addresses[node]])
+        fired = self.space.memos[node].firing[seen]
+        return len(fired), [self._number(seen, Effect(node, *move)) for move in fired if any(move)]
+
+    def _number(self, seen: int, effect: Effect) -> int:
+        """The number of an effect of a node that sees this."""
+        number = self._numbers.setdefault(effect, len(self._all))
+        if number == len(self._all):
+            self._all.append(effect)
+            self._added.append(self._to_columns(seen, effect))
+            if not effect.decided:
+                self._plain[effect.node][effect.delta] = number
+        return number
+
+    def _to_columns(self, seen: int, effect: Effect) -> list[int]:
+        """What an effect adds to each column.
+
+        It is the same for everything that the node may see, because a move only takes away what its node sees. So no
+        field borrows from another one. tests/check/test_engines.py compares both engines state by state.
+        """
+        after = seen + effect.delta
+        changed = seen ^ after
+        added = [
+            column.addition((after & mask) - (seen & mask)) if changed & mask else NOTHING
+            for column, mask in zip(self.columns.nodes, self.space.masks, strict=True)
+        ]
+        return [*added, self.columns.all[-1].addition(effect.decided)] if self.space.decision_order else added
+
+
+# -- invariants --------------------------------------------------------------------------------------------------------
+# Checks a claim in states that are rows of numbers, once for all rows that look the same to it.
+
+Answers = NDArray[np.bool_]
+Question = Callable[[int], bool]
+"""A question about the visible part of a state."""
+RESTING_KEY = np.uint64(0x5851F42D4C957F2D)
+"""Added to the key of a row in which nothing is in flight."""
+
+
+class VisibleParts:
+    """What a claim sees of each part of one node's column, as far as its reads are known."""
+
+    def __init__(self, node: int, parts: list[int], judge: StateEvaluator, ages: dict[tuple[int, int], int]) -> None:
+        self._node = node
+        self._parts = parts
+        self._judge = judge
+        self._ages = ages
+        self._known: dict[int, tuple[int, int, int]] = {}  # the three values below, by the part under the claim's mask
+        self.shown: list[int] = []  # by the number of the part
+        self.keys, self.ages = GrowingArray(np.uint64), GrowingArray()
+
+    def update(self) -> None:
+        """Look at the parts that are new. This runs claims, so it belongs in the calling thread."""
+        known, mask = self._known, self._judge.mask
+        new = [known.get(part & mask) or self._look_at(part & mask) for part in self._parts[len(self.shown) :]]
+        if new:
+            shown, keys, ages = zip(*new, strict=True)
+            self.shown += shown
+            self.keys.extend(keys)
+            self.ages.extend(ages)
+
+    def _look_at(self, visible: int) -> tuple[int, int, int]:
+        shown = self._judge.representative(visible, self._node)
+        age = self._ages.setdefault((self._node, shown), -len(self._ages))
+        found = self._known[visible] = shown, fingerprint(shown), age
+        return found
+
+
+class RowEvaluator:
+    """The answers to questions about rows. Each distinct visible part is asked about once."""
+
+    def __init__(self, columns: Columns, judge: StateEvaluator, threads: Threads) -> None:
+        self._columns = columns
+        self._judge = judge
+        self._threads = threads
+        self._helpers: dict[Question, Helpers] = {}
+        self._flying = [PartValues(column.parts, self._is_flying, np.bool_) for column in columns.nodes]
+        self._begin()
+
+    def _begin(self) -> None:
+        """Forget all keys, which depend on what the claim is known to read."""
+        ages: dict[tuple[int, int], int] = {}  # the later a node first looked like this, the lower
+        nodes = enumerate(self._columns.nodes)
+        self._version = self._judge.version
+        self._visible = [VisibleParts(node, column.parts, self._judge, ages) for node, column in nodes]
+        self._answers: dict[Question, KeyMap] = {}
+
+    def _is_flying(self, part: int) -> bool:
+        return bool(part & self._columns.space.network.mask)
+
+    def ask(self, columns: list[Numbers], question: Question) -> Answers:
+        """The answer to a question about each row."""
+        while True:
+            answers = self._ask(columns, question)
+            if self._version == self._judge.version:
+                return answers
+            self._begin()
+
+    def _ask(self, columns: list[Numbers], question: Question) -> Answers:
+        known = self._answers.setdefault(question, KeyMap())
+        for visible in self._visible:
+            visible.update()
+        looks = [visible.keys.array for visible in self._visible]
+        resting = self._resting(columns)
+        keys, answers = np.empty(len(resting), np.uint64), np.empty(len(resting), np.int32)
+
+        def look_up(part: slice) -> None:
+            keys[part] = self._keys([column[part] for column in columns], looks, resting[part])
+            answers[part] = known.get(keys[part])
+
+        self._threads.in_slices(look_up, len(keys))
+        missing = np.flatnonzero(answers == UNKNOWN)
+        if len(missing):
+            rows = self._newest_first(columns, missing[np.unique(keys[missing], return_index=True)[1]])
+            seen = self._columns.states(columns, rows, [visible.shown for visible in self._visible])
+            for place in np.flatnonzero(resting[rows]).tolist():
+                seen[place] |= RESTING
+            known.set(keys[rows], np.array(self._helpers_for(question).answers(seen), np.int32))
+            answers[missing] = known.get(keys[missing])
+        return np.asarray(answers == 1, np.bool_)
+
+    def _resting(self, columns: list[Numbers]) -> Answers:
+        """For each row, whether claims see that nothing is in flight."""
+        if not self._judge.shows_rest:
+            return np.zeros(len(columns[0]), np.bool_)
+        flying = [note.of(numbers) for numbers, note in zip(columns, self._flying, strict=False)]
+        return np.asarray(~np.any(flying, 0), np.bool_)
+
+    def _keys(self, columns: list[Numbers], looks: list[Keys], resting: Answers) -> Keys:
+        """A key for the visible part of each row. `looks` has a key for each part of each node."""
+        keys: Keys = np.ones(len(resting), np.uint64)  # 0 is not a key
+        for numbers, look in zip(columns, looks, strict=False):
+            keys += look.take(numbers)
+        if self._columns.space.decision_order:
+            keys += columns[-1].astype(np.uint64) * MIXING
+        keys[resting] += RESTING_KEY
+        return keys
+
+    def _newest_first(self, columns: list[Numbers], rows: Rows) -> Rows:
+        """Helpers begin at the end of a list of questions, and know only the local states that are older than they."""
+        ages = [visible.ages.array[numbers[rows]] for numbers, visible in zip(columns, self._visible, strict=False)]
+        return rows.take(np.argsort(np.min(ages, 0), kind="stable"))
+
+    def _helpers_for(self, question: Question) -> Helpers:
+        if question not in self._helpers:
+            answer = partial(self._answer, question)
+            self._helpers[question] = Helpers(answer, lambda: self._judge.version, self._threads.count)
+        return self._helpers[question]
+
+    def _answer(self, question: Question, visible: int) -> bool:
+        """A helper must notice an order of decisions that it does not know before a claim can catch the error."""
+        if self._columns.space.decision_order:
+            self._columns.space.decision_order.decisions(visible)
+        return question(visible)
+
+    def close(self) -> None:
+        """End the processes that help."""
+        for helpers in self._helpers.values():
+            helpers.close()
+
+
+# -- the search --------------------------------------------------------------------------------------------------------
 
 CHUNK = 1 << 16
 """Rows that a thread expands at a time: enough to keep numpy busy, and few enough to need little memory."""
@@ -87,7 +591,7 @@ class LevelSearch(LimitedSearch):
     def __init__(
         self,
         space: Space,
-        judge: ClaimEvaluator,
+        judge: StateEvaluator,
         budget: Budget,
         tell: Tell = None,
         roots: Sequence[int] | None = None,
@@ -100,7 +604,7 @@ class LevelSearch(LimitedSearch):
         self.columns = Columns(space)
         self._threads = Threads(workers)
         self.effects = MoveEffects(self.columns, self._threads)
-        self.answers = ClaimAnswers(self.columns, judge, self._threads)
+        self.answers = RowEvaluator(self.columns, judge, self._threads)
         self._seen = SplitKeyTable(self._threads)
         self._links: list[tuple[Links, Numbers]] = []  # of each level: parents and effects
         self._roots = list(roots or [space.initial])

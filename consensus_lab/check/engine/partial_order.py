@@ -21,11 +21,10 @@ from dataclasses import replace
 from functools import partial
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
-from consensus_lab.check.engine.depth_first import RandomWalks
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.local_states import LocalState, Packet, RuleRaised
 from consensus_lab.check.engine.packed_state import RESTING, CachedByPart
-from consensus_lab.check.engine.search import Found, Progress, Search, Tell
+from consensus_lab.check.engine.search import Found, Progress, RandomWalks, Search, Tell
 from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
 from consensus_lab.check.engine.state_space import Space
 
@@ -119,7 +118,7 @@ class ReducedSearch(Search):
     It finds out whether a state settles the claim, not how it is reached.
     """
 
-    def __init__(self, futures: Futures, space: Space, judge: ClaimEvaluator, budget: Budget, tell: Tell) -> None:
+    def __init__(self, futures: Futures, space: Space, judge: StateEvaluator, budget: Budget, tell: Tell) -> None:
         super().__init__(space, judge, budget, tell)
         self._futures = futures
         self._judge = judge
@@ -163,7 +162,7 @@ class ReducedSearch(Search):
 
 
 def search_without_ignored_messages(
-    space: Space, judge: Callable[[], ClaimEvaluator], budget: Budget, tell: Tell
+    space: Space, judge: Callable[[], StateEvaluator], budget: Budget, tell: Tell
 ) -> tuple[Searching, str]:
     """Search with the reduction. If a state settles the claim, search again without it.
 

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Literal, Protocol, TypeVar, get_args
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.claim_evaluator import ClaimEvaluator
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.search import INTERRUPT, Found, LimitedSearch, Progress, Search, Tell, uncollected
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.installation import install_command
@@ -68,7 +68,7 @@ def has_numpy() -> bool:
 def run(
     engine: str,
     space: Space,
-    judge: ClaimEvaluator,
+    judge: StateEvaluator,
     budget: Budget,
     tell: Tell = None,
     roots: Sequence[int] | None = None,

@@ -12,15 +12,22 @@ from functools import partial
 from itertools import combinations, permutations
 from typing import ClassVar, NamedTuple
 
+from consensus_lab.check.engine.aspects import WHOLE_ORDER, Aspect, Aspects, all_of, orders_in, timeouts_in
 from consensus_lab.check.engine.bounds import FAULTS, Bound
 from consensus_lab.check.engine.cached_moves import CachedMove, Memo, NodeMemo, PerConnectionMemo, PerMessageMemo
-from consensus_lab.check.engine.decision_order import DecisionOrder
-from consensus_lab.check.engine.fifo_links import Queues
-from consensus_lab.check.engine.kept import WHOLE_ORDER, Aspect, Aspects, all_of, orders_in, timeouts_in
 from consensus_lab.check.engine.local_states import Freezer, LocalState, LocalStates, Outcome, Packet, RuleRaised
-from consensus_lab.check.engine.network_encoding import Bag, Change, LimitReached, Link, Set, StateLayout
-from consensus_lab.check.engine.packed_state import Field
-from consensus_lab.check.engine.what_ran import RanInTimers
+from consensus_lab.check.engine.packed_state import (
+    Bag,
+    Change,
+    DecisionOrder,
+    Field,
+    LimitReached,
+    Link,
+    Queues,
+    Set,
+    StateLayout,
+)
+from consensus_lab.check.unused_rules import RanInTimers
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision
 from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import Choice, Cut, Drop, Duplicate, Heal, Reset, World

@@ -10,12 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any, NoReturn, TypeVar
 
-from consensus_lab.check.engine.freeze import freeze, freeze_message, freeze_process
-from consensus_lab.check.engine.kept import (
+from consensus_lab.check.engine.aspects import (
     MOST_ORDERS,
     WHOLE_ORDER,
     Aspect,
-    AspectNotKept,
+    AspectNotTracked,
     Aspects,
     AtLeast,
     Ordered,
@@ -23,6 +22,7 @@ from consensus_lab.check.engine.kept import (
     orders_in,
     try_other_decisions,
 )
+from consensus_lab.check.engine.freeze import freeze, freeze_message, freeze_process
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.packed_state import RESTING
 from consensus_lab.check.engine.state_space import LOCAL_BITS, Space
@@ -73,13 +73,13 @@ class StateView:
     @property
     def chronicle(self) -> Sequence[Decision]:
         if not self._viewer.space.has_chronicle:
-            raise AspectNotKept(WHOLE_ORDER)
+            raise AspectNotTracked(WHOLE_ORDER)
         return self.decisions
 
     def chronicle_up_to(self, commute: Commute) -> Sequence[Decision]:
         aspects = self._viewer.aspects
         if Ordered(commute) not in aspects and WHOLE_ORDER not in aspects:
-            raise AspectNotKept(Ordered(commute) if len(orders_in(aspects)) < MOST_ORDERS else WHOLE_ORDER)
+            raise AspectNotTracked(Ordered(commute) if len(orders_in(aspects)) < MOST_ORDERS else WHOLE_ORDER)
         return self.decisions
 
     def journal(self, address: Address) -> Sequence[Any]:
@@ -167,7 +167,7 @@ class StateViewer:
         if aspect in NOT_IN_A_SET and self.space.bound.network == "set":
             raise Unseen(NOT_IN_A_SET[aspect], "leave out --network set")
         if aspect not in self.aspects:
-            raise AspectNotKept(aspect)
+            raise AspectNotTracked(aspect)
 
     def visible(self, state: int) -> int:
         """The part of this state that claims can see, as a number."""

@@ -20,12 +20,10 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Any
 
-from consensus_lab.check.fuzz.events import Delivery, DiskSync, Event, Timeout
 from consensus_lab.check.fuzz.fault_profile import REACTIONS
 from consensus_lab.check.fuzz.faults import separate, shuffled
-from consensus_lab.check.fuzz.network import ConnectionRun
-from consensus_lab.check.fuzz.nodes import Step
-from consensus_lab.check.fuzz.simulation import Run
+from consensus_lab.check.fuzz.nodes import Delivery, DiskSync, Event, Step, Timeout
+from consensus_lab.check.fuzz.simulation import ConnectionRun, Run
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.sim import Drop, Duplicate
 from consensus_lab.sim.network import Link
@@ -297,3 +295,7 @@ class Nemesis:
         for kept in self._echoes.values():
             while kept:
                 self._drop(kept.popleft())
+
+
+# -- ambushes ----------------------------------------------------------------------------------------------------------
+# See `aimed`.

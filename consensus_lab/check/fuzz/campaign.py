@@ -15,20 +15,16 @@ from itertools import takewhile
 from math import inf
 from typing import Any
 
-from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.repeated_steps import ADVICE, NotDeterministic
+from consensus_lab.check.engine.local_states import ADVICE, NotDeterministic, RuleRaised
 from consensus_lab.check.engine.search import let_grow_old, uncollected
 from consensus_lab.check.explore import is_interrupt
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import MENU, FaultProfile, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
-from consensus_lab.check.fuzz.in_place import NodesInPlace
-from consensus_lab.check.fuzz.network import run_on_links_of
-from consensus_lab.check.fuzz.nodes import NodeEngine
+from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine, NodesInPlace
 from consensus_lab.check.fuzz.phases import Costs, Phases
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
-from consensus_lab.check.fuzz.simulation import Ending, Run
-from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
+from consensus_lab.check.fuzz.simulation import Ending, Run, run_on_links_of
+from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Cast
 from consensus_lab.sim import Pick
 
@@ -98,7 +94,7 @@ class Failure:
 
     seed: int
     profile: FaultProfile
-    error: ClaimFailed | RuleRaised
+    error: InvariantViolated | RuleRaised
     trail: tuple[Pick, ...]
 
     @property
@@ -107,7 +103,7 @@ class Failure:
         return self.profile
 
     @property
-    def fallen(self) -> ClaimFailed | RuleRaised:
+    def fallen(self) -> InvariantViolated | RuleRaised:
         """The released name of `error`."""
         return self.error
 
@@ -130,7 +126,7 @@ class Campaign:
         self.steps = steps
         self.statistics = Statistics()
         self.learns_first = True  # see `_learn_reads`; it does not pay for a few seeds
-        self._claims = ClaimIndex(cast, cast.invariants, cast.eventually)
+        self._claims = InvariantIndex(cast, cast.invariants, cast.eventually)
         self._nodes: NodeEngine = CachedNodes(cast)
         self._must_copy = False  # whether the rules have done something else in place
         self._unseen_batches = 0  # see `_collect_garbage`
@@ -158,7 +154,7 @@ class Campaign:
         trail: list[Pick] = []
         try:
             return Phases(self._begin(seed, plan.profile, trail), schedule, plan).costs(requests)
-        except (ClaimFailed, RuleRaised) as error:
+        except (InvariantViolated, RuleRaised) as error:
             return Failure(seed, plan.profile, error, tuple(trail))
 
     def _run(self, seeds: Iterable[int], tell: Callable[[Statistics], None] | None) -> Failure | None:
@@ -170,7 +166,7 @@ class Campaign:
                 self._collect_garbage()
             try:
                 self.statistics.add(*self._play(seed))
-            except (ClaimFailed, RuleRaised) as error:
+            except (InvariantViolated, RuleRaised) as error:
                 self.statistics.seconds = time.monotonic() - begun
                 if isinstance(error, RuleRaised) and is_interrupt(error.failure):
                     raise KeyboardInterrupt from None
@@ -210,7 +206,7 @@ class Campaign:
         When a claim reads something new, all cached answers are deleted. So it should happen early.
         """
         for seed in range(FIRST_RUNS):
-            with suppress(ClaimFailed, RuleRaised):  # the seeds themselves will fail, too
+            with suppress(InvariantViolated, RuleRaised):  # the seeds themselves will fail, too
                 _plain(self._begin(seed, profile_of(seed, self.cast, ())))
 
     def failure(self, seed: int) -> Failure | None:
@@ -222,7 +218,7 @@ class Campaign:
         profile, play_it = self._drawn(seed)
         try:
             play_it(self._begin(seed, profile, trail))
-        except (ClaimFailed, RuleRaised) as error:
+        except (InvariantViolated, RuleRaised) as error:
             return Failure(seed, profile, error, tuple(trail or ()))
         return None
 
@@ -246,7 +242,7 @@ class Campaign:
             self._begin_with(type(self._nodes)(cast))
         nodes, claims = self._nodes, self._claims
         if trail is not None and isinstance(nodes, NodesInPlace):
-            nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
+            nodes, claims = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
         return run_on_links_of(cast)(seed, nodes, claims, profile, steps=self.steps, trail=trail)
 
     def _begin_with(self, nodes: NodeEngine) -> None:

@@ -11,8 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from consensus_lab.check.fuzz.fault_profile import Rate
-from consensus_lab.check.fuzz.network import ConnectionRun
-from consensus_lab.check.fuzz.simulation import Run
+from consensus_lab.check.fuzz.simulation import ConnectionRun, Run
 from consensus_lab.kernel import Address
 from consensus_lab.sim import Choice, Partition
 from consensus_lab.sim.network import Link

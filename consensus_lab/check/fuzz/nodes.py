@@ -14,14 +14,13 @@ the node restarts, and two nodes that differ only in their journals can share th
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass
 from functools import cache, lru_cache
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_pending, freeze_process
-from consensus_lab.check.engine.local_states import RuleRaised, ignores
-from consensus_lab.check.fuzz.events import Delivery, DiskSync, Event, NodeCrash, Request, Restart, Timeout, disk_sync
-from consensus_lab.check.incremental.observed import InternedSequence, Item, ObservedNode
+from consensus_lab.check.engine.local_states import LocalStates, NotDeterministic, Packet, Repeater, RuleRaised, ignores
+from consensus_lab.check.incremental import InternedSequence, Item, ObservedNode, Snapshot
 from consensus_lab.kernel import (
     CLIENT,
     Address,
@@ -41,10 +40,97 @@ from consensus_lab.kernel import (
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import stranger
 from consensus_lab.kernel.notation import render
-from consensus_lab.sim import Recover, RuleFailed, World
+from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, World
 from consensus_lab.sim.append_only import Growing
+from consensus_lab.sim.coverage import watcher
 from consensus_lab.sim.lazy_copy import completed, lazy_copy
-from consensus_lab.sim.machine import booted, microseconds
+from consensus_lab.sim.machine import Armed, Disk, Machine, booted, microseconds
+
+# -- events ------------------------------------------------------------------------------------------------------------
+# The events of a seeded run, as plain data: one object for each distinct event, so that it can be a dictionary key.
+#
+# Each event knows the `Choice` of a `World` that means the same, which is how a run is written down and repeated.
+
+
+class Event(Protocol):
+    """Something that happens to one node."""
+
+    @property
+    def choice(self) -> Choice:
+        """The same event as a choice of a `World`."""
+        ...
+
+
+class Delivery:
+    """A message that arrives. On a connection, that is always the oldest one in flight."""
+
+    __slots__ = ("link", "message", "sender", "to")
+
+    def __init__(self, sender: Address, to: Address, message: Any) -> None:
+        self.sender = sender
+        self.to = to
+        self.message = message
+        self.link = (sender, to)
+
+    @property
+    def choice(self) -> Choice:
+        return Deliver(self.sender, self.to, self.message)
+
+
+class Request(Delivery):
+    """A client's request."""
+
+    __slots__ = ()
+
+    @property
+    def choice(self) -> Choice:
+        return Submit(self.to, self.message)
+
+
+@dataclass(slots=True, eq=False)
+class Timeout:
+    """A timer of a node fires."""
+
+    node: Address
+    timer: Any
+
+    @property
+    def choice(self) -> Choice:
+        return Fire(self.node, self.timer)
+
+
+@dataclass(slots=True, eq=False)
+class DiskSync:
+    """All records that a node has written so far become durable, or the first of them."""
+
+    choice: Sync
+
+
+@dataclass(slots=True, eq=False)
+class NodeCrash:
+    """A node loses its memory, and some of the records that are not durable yet."""
+
+    choice: Crash
+
+
+@dataclass(slots=True, eq=False)
+class Restart:
+    """A node starts again and reads its journal."""
+
+    choice: Recover
+
+
+@cache
+def disk_sync(node: Address, only: int = 0) -> DiskSync:
+    return DiskSync(Sync(node, only))
+
+
+@cache
+def node_crash(node: Address, kept: int, torn: bool) -> NodeCrash:
+    return NodeCrash(Crash(node, kept, torn))
+
+
+# -- steps on copies ---------------------------------------------------------------------------------------------------
 
 TimerSetting = tuple[Timeout, int, int]
 """A timer that was set: its event, the least microseconds until it fires, and how many more it may take."""
@@ -140,7 +226,7 @@ class NodeEngine:
             state.steps.clear()
 
     def forget_observations(self) -> None:
-        """Delete the cached observations of the claims: see `check.incremental.monitor`."""
+        """Delete the cached observations of the claims: see `check.incremental`."""
         for state in self._states.values():
             state.observations.clear()
 
@@ -315,3 +401,146 @@ def _range(low: float, high: float) -> tuple[int, int]:
 def _is_empty(kind: type) -> bool:
     """Whether this is a class of messages without fields, as those of most timers are."""
     return is_dataclass(kind) and not fields(kind)
+
+
+# -- cached steps ------------------------------------------------------------------------------------------------------
+# Runs each step once and remembers it: most steps of a campaign are then a dictionary lookup.
+#
+# What an event does to a node depends only on the node's state and on the event, and the seeds of a small cast meet the
+# same states again and again. With the default cast of Paxos six of seven steps are known after 800 seeds. In a
+# replicated log with many requests most steps are new: see `is_in_vain`.
+
+MOST_STEPS = 400_000
+"""The size of the cache. A step takes 2 to 5 KB."""
+MOST_STEPS_THAT_DO_NOT_REPEAT = 20_000
+MOST_MISSES = 0.4
+FIRST_MISSES = 300
+"""A cache is given up if it misses more than this share of all steps, and so many more, because it begins empty. The
+steps until then also show rules that are not deterministic: see `Repeater`.
+"""
+
+
+class CachedNodes(NodeEngine):
+    """Remembers the steps from each state that was met so far."""
+
+    def __init__(self, cast: Cast) -> None:
+        super().__init__(cast)
+        self.cached_steps = self._taken_steps = 0
+        self._deliveries: dict[Hashable, Delivery] = {}
+        self._locals = LocalStates(cast, remembers=False) if watcher.get() is not None else None  # for coverage alone
+        self._repeater = Repeater()
+        self._beginning = super().begin()
+
+    @property
+    def is_full(self) -> bool:
+        """Whether to `free` these nodes and go on with new ones.
+
+        A cache that misses more than half of all steps is not worth much memory, so it is full much sooner.
+        """
+        return self.cached_steps > min(MOST_STEPS, max(MOST_STEPS_THAT_DO_NOT_REPEAT, self._taken_steps // 2))
+
+    @property
+    def is_in_vain(self) -> bool:
+        """Whether so few steps repeat that `NodesInPlace` is faster. Coverage is counted here only."""
+        return self.cached_steps > self._taken_steps * MOST_MISSES + FIRST_MISSES and self._locals is None
+
+    def begin(self) -> Beginning:
+        return self._beginning
+
+    def delivery(self, sender: Address, to: Address, message: Any) -> Delivery:
+        key = (sender, to, freeze_message(message))
+        found = self._deliveries.get(key)
+        if found is None:
+            found = self._deliveries[key] = super().delivery(sender, to, message)
+        return found
+
+    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+        self._taken_steps += 1
+        key: object = event
+        if isinstance(event, Restart):  # only a node that restarts reads its journal
+            key = event, journal
+        found = before.steps.get(key)
+        if found is None:
+            found = before.steps[key] = super().step(before, event, journal)
+            self.cached_steps += 1
+            if self._repeater.wants(before.process) and found != super().step(before, event, journal):
+                raise NotDeterministic.of_step(before.process, event.choice)
+            if self._locals is not None:
+                self._cover(self._locals, before, event, journal)
+        return found
+
+    def _cover(self, locals_: LocalStates, before: NodeState, event: Event, journal: InternedSequence) -> None:
+        """Take the same step as the checker does, which counts the rules and effects that were reached."""
+        armed = tuple(Armed(0, timeout.timer, 0, 0, 0) for timeout in before.timers)
+        held = (0,) * len(before.node.held) if before.node else ()
+        whole = Machine(before.node, Disk(Growing(journal.items)), armed, held=held)
+        local = locals_.find(before.address, whole, ())
+        packet = Packet(event.sender, event.to, event.message) if isinstance(event, Delivery) else None
+        locals_.step(local, event.choice, packet)
+
+
+# -- steps in place ----------------------------------------------------------------------------------------------------
+# Runs each step on the process itself, as a real host does: no copy, no comparison, nothing remembered.
+#
+# `cached_nodes` pays for a step that it has not seen yet with a copy of the process and a comparison of all its fields,
+# which take five times as long as the rule. That is worth it while most steps repeat. In a replicated log they do not,
+# so a campaign changes to these nodes after its first runs.
+#
+# A seed is the same run on both, with one exception. If two fields of a process hold one list, a copy makes two lists
+# of it, and here it stays one. A `World` copies, so a seed that fails here is always repeated on `CachedNodes`.
+
+MOST_STEPS_IN_PLACE = 200_000
+"""After so many steps the journals and decisions of old runs are forgotten, and with them the answers of the claims."""
+NOTHING: Performed = ([], (), (), (), None)
+
+
+class NodesInPlace(NodeEngine):
+    """Each run gets its own states, and a step changes one of them."""
+
+    def __init__(self, cast: Cast) -> None:
+        super().__init__(cast)
+        self._taken_steps = 0
+        self._beginning = super().begin()
+
+    @property
+    def is_full(self) -> bool:
+        return self._taken_steps > MOST_STEPS_IN_PLACE
+
+    def begin(self) -> Beginning:
+        first = self._beginning.states.items()
+        states = {me: self._state(me, state.node and state.node.copy(), state.timers) for me, state in first}
+        return self._beginning._replace(states=states)
+
+    def _state(self, address: Address, node: Node | None, timers: Iterable[Timeout]) -> NodeState:
+        state = NodeState(address, node, set(timers))
+        state.snapshot = Snapshot()
+        return state
+
+    def _item(self, item: Any, content: Any, by: Address = "") -> Item:
+        """The journals and decisions of a service differ from run to run, so nobody gains from comparing them."""
+        return (None, item) if self.cast.service else super()._item(item, content, by)
+
+    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+        self._taken_steps += 1
+        node, timers, snapshot = before.node, before.timers, before.snapshot
+        assert isinstance(timers, set), "each run has its own"
+        assert snapshot is not None, "`_state` gives one to each"
+        if node is None:
+            return super().step(before, event, journal)
+        records: tuple[Hashable, ...] = ()
+        if isinstance(event, Delivery):
+            snapshot.may_differ = True
+            free = self._handle(node, event.sender, event.message, event)
+        elif isinstance(event, Timeout):
+            snapshot.may_differ = True
+            timers.discard(event)
+            free = self._handle(node, event.node, event.timer, event)
+        elif isinstance(event, DiskSync):
+            records = node.take_records(event.choice.only or None)
+            free = node.durable(len(records))
+        else:
+            return super().step(before, event, journal)
+        had_work, before.unwritten = bool(before.unwritten), len(node.unwritten)
+        sent, timers_set, stopped, decided, activity = self._performed(node.me, free, timers) if free else NOTHING
+        disk, written = bool(before.unwritten) - had_work, self._items(records) if records else ()
+        return tuple.__new__(Step, (before, sent, timers_set, stopped, disk, written, decided, activity))

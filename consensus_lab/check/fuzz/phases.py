@@ -16,15 +16,13 @@ from dataclasses import replace
 from typing import Any, NamedTuple, cast
 
 from consensus_lab.check.fuzz.aimed import Nemesis
-from consensus_lab.check.fuzz.directed import Directed, Director
-from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import CALM, PLOTS
 from consensus_lab.check.fuzz.faults import shuffled, start_faults
-from consensus_lab.check.fuzz.nodes import Step
-from consensus_lab.check.fuzz.plots import Plotter
+from consensus_lab.check.fuzz.nodes import Event, Step
+from consensus_lab.check.fuzz.plots import Directed, Director, Plotter
 from consensus_lab.check.fuzz.schedules import Plan, Schedule
 from consensus_lab.check.fuzz.simulation import Ending, Run
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Process, View, Violation
 from consensus_lab.kernel.client import Call, verb_and_arguments
 from consensus_lab.kernel.service import Asked, Service, Waiting, stall
@@ -42,7 +40,7 @@ IDLE = MICROSECOND
 """The time for which `costs` watches a cast that has nothing to do."""
 
 
-class Stalled(ClaimFailed):
+class Stalled(InvariantViolated):
     """No progress, although the faults were over. `repaired`: the number of choices before they were."""
 
     def __init__(

@@ -11,18 +11,25 @@ from dataclasses import dataclass
 
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import count
-from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.repeated_steps import ADVICE
+from consensus_lab.check.engine.local_states import ADVICE, RuleRaised
 from consensus_lab.check.explore import Exploration, explore
 from consensus_lab.check.fuzz.campaign import Campaign, Failure
-from consensus_lab.check.fuzz.counterexample import LINES, Counterexample, steps_to_keep
-from consensus_lab.check.fuzz.deciding import turning_point
+from consensus_lab.check.fuzz.counterexample import LINES, Counterexample, steps_to_keep, turning_point
 from consensus_lab.check.fuzz.fault_profile import KINDS
-from consensus_lab.check.fuzz.replay import Moves, Player, changes_process, steps_of
-from consensus_lab.check.fuzz.shortening import Fails, Shortener, failing_prefix, raising, refuting
+from consensus_lab.check.fuzz.retelling import WIDTH
+from consensus_lab.check.fuzz.shortening import (
+    Fails,
+    Moves,
+    Player,
+    Shortener,
+    changes_process,
+    failing_prefix,
+    raising,
+    refuting,
+    steps_of,
+)
 from consensus_lab.check.fuzz.stalls import Stall, Waiter
-from consensus_lab.check.fuzz.wording import WIDTH
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement, Story, in_causal_order
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.trace import TESTED, Failed, StepLine
@@ -138,7 +145,7 @@ def _kind(failure: Failure) -> str:
 
 def _length(failure: Failure) -> int:
     """The number of choices that shortening begins with."""
-    repaired = failure.error.repaired if isinstance(failure.error, ClaimFailed) else None
+    repaired = failure.error.repaired if isinstance(failure.error, InvariantViolated) else None
     return len(failure.trail) if repaired is None else repaired
 
 

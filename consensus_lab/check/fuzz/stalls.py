@@ -14,8 +14,7 @@ from dataclasses import dataclass
 from itertools import product
 
 from consensus_lab.check.delta_debugging import try_without_each
-from consensus_lab.check.fuzz.replay import Move, Moves, Player, steps_of
-from consensus_lab.check.fuzz.shortening import Shortener
+from consensus_lab.check.fuzz.shortening import Move, Moves, Player, Shortener, steps_of
 from consensus_lab.kernel import Address, Decide, Invariant, Links, Violation
 from consensus_lab.kernel.service import ANSWERED, Asked, Waiting, stall
 from consensus_lab.kernel.trace import MICROSECOND

@@ -15,13 +15,11 @@ from typing import NamedTuple
 
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.search import uncollected
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
-from consensus_lab.check.fuzz.events import disk_sync
 from consensus_lab.check.fuzz.fault_profile import CERTAIN, FaultProfile, durations
 from consensus_lab.check.fuzz.faults import INJECT
-from consensus_lab.check.fuzz.network import run_on_links_of
-from consensus_lab.check.fuzz.simulation import Run
-from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
+from consensus_lab.check.fuzz.nodes import CachedNodes, disk_sync
+from consensus_lab.check.fuzz.simulation import Run, run_on_links_of
+from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Address, Cast, Invariant
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.sim import Pick
@@ -54,7 +52,7 @@ class FailedRun(NamedTuple):
     seed: int
     crash: CrashPoint | None
     picks: tuple[Pick, ...]
-    error: ClaimFailed | RuleRaised | TimeLimit | MemoryError
+    error: InvariantViolated | RuleRaised | TimeLimit | MemoryError
 
     @property
     def is_endless(self) -> bool:
@@ -81,7 +79,7 @@ class Storms:
         self._without_faults = replace(self._profile, loss=0, duplication=0, delay=0)
         self._faults = [(INJECT[verb], round(rate * CERTAIN)) for verb, rate in conditions.per_step if rate]
         self._always_strikes = sum(rate for _, rate in self._faults) >= CERTAIN
-        self._claims = ClaimIndex(self.cast, cast.invariants, self.cast.eventually)
+        self._claims = InvariantIndex(self.cast, cast.invariants, self.cast.eventually)
         self._nodes = CachedNodes(self.cast)
 
     def shortest_failure(self, runs: Iterable[tuple[int, CrashPoint | None]], steps: int) -> FailedRun | None:
@@ -116,7 +114,7 @@ class Storms:
         trail: list[Pick] = []
         try:
             self._play(seed, crash, steps, trail)
-        except (ClaimFailed, RuleRaised, TimeLimit, MemoryError) as error:
+        except (InvariantViolated, RuleRaised, TimeLimit, MemoryError) as error:
             return FailedRun(seed, crash, tuple(trail), error) if len(trail) < steps else None
         return None
 
@@ -135,7 +133,7 @@ class Storms:
             while len(trail) < steps:
                 if not self._advance(run, end):
                     if violation := run.claims.unfulfilled():
-                        raise ClaimFailed(violation)
+                        raise InvariantViolated(violation)
                     return
         finally:
             run.close()

@@ -5,11 +5,10 @@ assigned one moment between its call and its return, so that the operations, don
 that the clients got (Herlihy and Wing, TOPLAS 1990).
 """
 
-from consensus_lab.check.linearizability.history import UNKNOWN, History, Operation
+from consensus_lab.check.linearizability.history import UNKNOWN, History, Operation, Recorder
 from consensus_lab.check.linearizability.judge import HistoryRuling, HistoryVerdict, PartVerdict, judge
 from consensus_lab.check.linearizability.minimise import Window, minimise
 from consensus_lab.check.linearizability.models import MODELS, Model
-from consensus_lab.check.linearizability.recorder import Recorder
 from consensus_lab.check.linearizability.service import with_service
 
 __all__ = [

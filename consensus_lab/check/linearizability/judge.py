@@ -6,13 +6,14 @@ A history is linearizable, with an order that shows it; or not linearizable; or 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 from enum import Enum
 
-from consensus_lab.check.linearizability.history import History, Moment, Operation
+from consensus_lab.check.engine.freeze import freeze
+from consensus_lab.check.linearizability.history import UNKNOWN, History, Moment, Operation
 from consensus_lab.check.linearizability.models import EVERYTHING, Model, refuse_changing
-from consensus_lab.check.linearizability.search import BudgetSpent, Linearization, Meter
 
 STEPS = 5_000_000
 """The default limit for the number of steps in the search of one part."""
@@ -123,3 +124,253 @@ def judge_part(key: Hashable, operations: History, model: Model, meter: Meter) -
     if not found:
         return PartVerdict(key, operations, HistoryRuling.VIOLATED, until=search.last_explained)
     return PartVerdict(key, operations, HistoryRuling.LINEARIZABLE, tuple(operations[index] for index in search.order))
+
+
+# -- the search --------------------------------------------------------------------------------------------------------
+# The search of Wing and Gong (JPDC 1993) with the cache of Lowe (CCPE 2017), for one independent part of a history.
+#
+# It chooses the operations one by one. The next one must have been called before any operation that is left has
+# returned, and the object must give the answer that the client got. If there is none, the search goes back one step.
+# The cache has each set of chosen operations with the state of the object, so that it is tried only once.
+#
+# Four shortcuts save time and miss nothing:
+# - An operation that only reads, and gives its answer now, is chosen at once.
+# - An operation that never returned is chosen only if nothing else helps.
+# - Of several equal ones that never returned, the earliest is chosen first.
+# - A set that contains fewer operations that never returned is at least as good, if the rest is equal.
+
+LOOK = 1024
+"""Steps between two looks at the clock."""
+
+
+class BudgetSpent(Exception):
+    """The budget is spent. The message names it, as the end of a sentence."""
+
+
+@dataclass
+class Meter:
+    """A budget of steps and time. `clock` is passed in, because this package reads no clock."""
+
+    steps: int | None = None
+    seconds: float | None = None
+    clock: Callable[[], float] | None = None
+    spent: int = 0
+    until: float = field(init=False, default=0.0)
+
+    def __post_init__(self) -> None:
+        if self.seconds is not None:
+            if self.clock is None:
+                raise ValueError("a limit in seconds needs a clock to read them from")
+            self.until = self.clock() + self.seconds
+
+    def tick(self) -> None:
+        """Count a step. Raises BudgetSpent."""
+        self.spent += 1
+        if self.steps is not None and self.spent > self.steps:
+            raise BudgetSpent(f"{self.steps:,} steps")
+        if self.spent % LOOK == 0 and self.is_late:
+            raise BudgetSpent(f"{self.seconds:g} seconds")
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the time is over."""
+        return self.clock is not None and self.seconds is not None and self.clock() >= self.until
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether nothing is left."""
+        return self.is_late or (self.steps is not None and self.spent >= self.steps)
+
+    @contextmanager
+    def part(self, steps: int | None) -> Iterator[Meter]:
+        """A meter for at most this many steps. They count here, too, and the time is the same."""
+        left = None if self.steps is None else max(0, self.steps - self.spent)
+        allowed = min((limit for limit in (steps, left) if limit is not None), default=None)
+        meter = Meter(allowed, self.seconds, self.clock)
+        meter.until = self.until
+        try:
+            yield meter
+        finally:
+            self.spent += meter.spent
+
+
+class EventList:
+    """The calls and returns that must be explained, in order, as a linked list from which operations can be removed and
+    restored.
+
+    Position 0 is the head. Calls come before returns at the same moment, so operations that touch are concurrent.
+    """
+
+    def __init__(self, operations: Sequence[Operation], required: Sequence[int]) -> None:
+        events = [(operations[i].called, 0, i) for i in required]
+        events += [(operations[i].returned or 0, 1, i) for i in required]
+        ordered = sorted(events)
+        self.operation = [-1, *(index for _, _, index in ordered)]
+        self.is_return = [False, *(bool(kind) for _, kind, _ in ordered)]
+        self.moment = [0, *(moment for moment, _, _ in ordered)]
+        self.next = [*range(1, len(ordered) + 1), 0]
+        self.previous = [len(ordered), *range(len(ordered))]
+        self.places: dict[int, list[int]] = {index: [] for index in required}
+        for place, index in enumerate(self.operation[1:], 1):
+            self.places[index].append(place)
+
+    def lift(self, index: int) -> None:
+        """Remove an operation's call and return."""
+        for place in self.places[index]:
+            before, after = self.previous[place], self.next[place]
+            self.next[before], self.previous[after] = after, before
+
+    def put_back(self, index: int) -> None:
+        """Undo the last removal, which must be of this operation."""
+        for place in reversed(self.places[index]):
+            self.next[self.previous[place]] = self.previous[self.next[place]] = place
+
+
+class Linearization:
+    """Searches for an order of all operations that returned, and of as many others as necessary.
+
+    `order` has the indices of the operations. `stuck_at` is the latest return that no order explains.
+    """
+
+    def __init__(self, operations: Sequence[Operation], model: Model, meter: Meter) -> None:
+        self.operations = operations
+        self.model = model
+        self.meter = meter
+        self.order: list[int] = []
+        self.stuck_at = 0  # place in the timeline
+        required = [i for i, operation in enumerate(operations) if operation.returned is not None]
+        self.events = EventList(operations, required)
+        self.optional = sorted(set(range(len(operations))) - set(required), key=lambda i: operations[i].called)
+        self._required = len(required)
+        self._answers = [UNKNOWN if op.answer is UNKNOWN else freeze(op.answer) for op in operations]
+        self._calls = _alike([(op.verb, op.client, freeze(op.arguments)) for op in operations])
+        self.earlier_equals = _earlier_equals(self._calls, self.optional)
+        self._observing = {index for index in required if model.observes(operations[index])}
+        self._effects: dict[tuple[int, int], tuple[int, Hashable] | None] = {}
+        self._states: list[Hashable] = [model.initial]
+        self._numbers: dict[Hashable, int] = {freeze(model.initial): 0}
+        self._taken = 0  # a bit for each chosen operation
+        self._must = sum(1 << index for index in required)
+        self._trail: list[tuple[int, int]] = []  # the chosen operations, each with the state before it
+        self._seen = {(0, 0): [0]}  # by chosen required operations and state: the other chosen ones
+        self._state = 0
+
+    def run(self) -> bool:
+        """Whether there is an order. Raises BudgetSpent."""
+        return any(True for _ in self.ends())
+
+    def ends(self) -> Iterator[Hashable]:
+        """The state after each `order` that there is, except for equivalent ones. Raises BudgetSpent."""
+        frames = [self._candidates()]
+        left = self._required
+        while frames:
+            if not left:
+                self.order = [index for index, _ in self._trail]
+                yield self._states[self._state]
+            index = next((i for i in frames[-1] if self._take(i)), None) if left else None
+            if index is not None:
+                if index in self._observing:  # no other choice can be better
+                    frames[-1] = iter(())
+                frames.append(self._candidates())
+                left -= index in self.events.places
+            else:
+                frames.pop()
+                left += self._take_back() if frames else 0
+
+    @property
+    def last_explained(self) -> Moment:
+        """The moment of the latest return that no order explains."""
+        return self.events.moment[self.stuck_at]
+
+    def _candidates(self) -> Iterator[int]:
+        """The operations that can come next, those that must be explained first."""
+        events = self.events
+        place = events.next[0]
+        while not events.is_return[place]:
+            yield events.operation[place]
+            place = events.next[place]
+        self.stuck_at = max(self.stuck_at, place)
+        for index in self.optional:
+            if self.operations[index].called > events.moment[place]:
+                return
+            earlier = self.earlier_equals[index]
+            if not self._taken >> index & 1 and (earlier is None or self._taken >> earlier & 1):
+                yield index
+
+    def _take(self, index: int) -> bool:
+        """Choose this operation next, if its answer fits and this has not been tried."""
+        self.meter.tick()
+        effect = self._effect(index, self._state)
+        if effect is None:
+            return False
+        state, answer = effect
+        if self._answers[index] is not UNKNOWN and self._answers[index] != answer:
+            return False
+        taken = self._taken | 1 << index
+        if self._has_seen(taken, state):
+            return False
+        self._trail.append((index, self._state))
+        self._taken, self._state = taken, state
+        if index in self.events.places:
+            self.events.lift(index)
+        return True
+
+    def _has_seen(self, taken: int, state: int) -> bool:
+        """Whether the search was here before, with the same or fewer operations that never returned.
+
+        If not, note it.
+        """
+        key = (taken & self._must, state)
+        others = taken & ~self._must
+        known = self._seen.setdefault(key, [])
+        if any(fewer & others == fewer for fewer in known):
+            return True
+        known.append(others)
+        return False
+
+    def _take_back(self) -> bool:
+        """Undo the last choice. Returns whether it was a required operation."""
+        index, self._state = self._trail.pop()
+        self._taken ^= 1 << index
+        required = index in self.events.places
+        if required:
+            self.events.put_back(index)
+        return required
+
+    @property
+    def last_change(self) -> int:
+        """The place in `order` of the last operation that changed the object; 0 if none did."""
+        states = [*(before for _, before in self._trail), self._state]
+        return max((place for place in range(len(self._trail)) if states[place] != states[place + 1]), default=0)
+
+    def _effect(self, index: int, state: int) -> tuple[int, Hashable] | None:
+        """The number of the next state, and the answer."""
+        key = (state, self._calls[index])
+        if key not in self._effects:
+            effect = self.model.apply(self._states[state], self.operations[index])
+            self._effects[key] = effect and (self._number(effect[0]), freeze(effect[1]))
+        return self._effects[key]
+
+    def _number(self, state: Hashable) -> int:
+        number = self._numbers.setdefault(freeze(state), len(self._states))
+        if number == len(self._states):
+            self._states.append(state)
+        return number
+
+
+def _alike(values: Sequence[Hashable]) -> list[int]:
+    """A number for each value, the same for equal ones."""
+    numbers: dict[Hashable, int] = {}
+    return [numbers.setdefault(value, len(numbers)) for value in values]
+
+
+def _earlier_equals(calls: Sequence[int], optional: Sequence[int]) -> dict[int, int | None]:
+    """For each operation that never returned: an equal one that was called before it.
+
+    It is no use to choose the later one first.
+    """
+    latest: dict[Hashable, int] = {}
+    earlier_equals: dict[int, int | None] = {}
+    for index in optional:
+        earlier_equals[index], latest[calls[index]] = latest.get(calls[index]), index
+    return earlier_equals

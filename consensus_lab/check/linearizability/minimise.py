@@ -17,9 +17,8 @@ from dataclasses import dataclass, replace
 
 from consensus_lab.check.delta_debugging import halving, try_without_each
 from consensus_lab.check.linearizability.history import History, Moment, Operation
-from consensus_lab.check.linearizability.judge import PartVerdict
+from consensus_lab.check.linearizability.judge import BudgetSpent, Linearization, Meter, PartVerdict
 from consensus_lab.check.linearizability.models import Model
-from consensus_lab.check.linearizability.search import BudgetSpent, Linearization, Meter
 
 STEPS = 20_000
 """The most steps for one attempt. An operation that is not shown to be unnecessary within them stays."""

@@ -13,10 +13,9 @@ from functools import lru_cache
 from typing import Any
 
 from consensus_lab.check.linearizability.history import History, Operation
-from consensus_lab.check.linearizability.judge import HistoryRuling, PartVerdict, judge_part, parts_of
+from consensus_lab.check.linearizability.judge import HistoryRuling, Meter, PartVerdict, judge_part, parts_of
 from consensus_lab.check.linearizability.minimise import impossible_from, minimise
 from consensus_lab.check.linearizability.models import Model
-from consensus_lab.check.linearizability.search import Meter
 from consensus_lab.check.linearizability.timeline import as_text
 from consensus_lab.kernel import Address, Cast, Decision, View, invariant, summary
 from consensus_lab.kernel.cast import numbered, refuse_unless

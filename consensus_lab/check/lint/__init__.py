@@ -4,10 +4,14 @@ A rule must depend only on its state and its message. Searches, replays and all 
 `source` and `rules` read the text of a class without running it. `trial` runs it.
 """
 
-from consensus_lab.check.lint.finding import Finding, sorted_findings
-from consensus_lab.check.lint.recipes import is_not_awaited, is_wrong_on_servers, lint_recipes
-from consensus_lab.check.lint.rules import is_nondeterministic, lint_source
-from consensus_lab.check.lint.source import Source
+from consensus_lab.check.lint.rules import (
+    is_nondeterministic,
+    is_not_awaited,
+    is_wrong_on_servers,
+    lint_recipes,
+    lint_source,
+)
+from consensus_lab.check.lint.source import Finding, Source, sorted_findings
 from consensus_lab.check.lint.trial import Trial, TrialStep, differences, try_out
 
 __all__ = [

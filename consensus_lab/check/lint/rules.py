@@ -10,17 +10,85 @@ import ast
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
-from consensus_lab.check.lint.finding import Finding, sorted_findings
-from consensus_lab.check.lint.messages import wrong_messages
-from consensus_lab.check.lint.place import Place, named
 from consensus_lab.check.lint.source import (
     FUNCTIONS,
+    Code,
+    Finding,
+    Place,
     Source,
     assignments,
     functions_of,
     local_names,
+    named,
+    sorted_findings,
     without_annotations,
 )
+
+# -- messages ----------------------------------------------------------------------------------------------------------
+# Finds messages that compare wrongly, or that could still change after they were sent.
+
+MESSAGE = "Write it as a message: @message above the class, from consensus_lab.kernel, and nothing else."
+SAYING = {"send": 1, "reply": 0, "broadcast": 1, "force": 0, "append": 0, "set_timer": 0, "decide": 0}
+"""The methods of a context that take a message, with its position among the arguments."""
+
+
+def wrong_messages(place: Place) -> Iterator[Finding]:
+    """Messages that are equal although they should not be, or that could still change."""
+    for name in sorted(sent_by(place.code)):
+        kind = place.source.defined.get(name)
+        if isinstance(kind, ast.ClassDef):
+            yield from _problems_of(place, kind)
+        made = place.source.variables.get(name)
+        if isinstance(made, ast.Call) and place.source.meaning(made.func).endswith("namedtuple"):
+            yield place.found(made, *_named_tuple(name))
+
+
+def _problems_of(place: Place, kind: ast.ClassDef) -> Iterator[Finding]:
+    if any(place.source.meaning(base) in ("typing.NamedTuple", "tuple") for base in kind.bases):
+        yield place.found(kind, *_named_tuple(kind.name))
+    words = dataclass_words(place.source, kind)
+    if words is not None and words.get("frozen") != "True":
+        yield place.found(kind, f"{kind.name} is sent, and could still change afterwards", MESSAGE)
+    if words is not None and words.get("eq") == "False":
+        yield place.found(
+            kind, f"{kind.name} is equal only to itself, so a search never meets the same state twice", MESSAGE
+        )
+    if any(isinstance(node, ast.FunctionDef) and node.name == "__eq__" for node in kind.body):
+        yield place.found(kind, f"{kind.name} has its own __eq__, and a search would rely on it", MESSAGE)
+
+
+def dataclass_words(source: Source, kind: ast.ClassDef) -> dict[str, str] | None:
+    """The arguments of ``@dataclass(frozen=True)``; None for a class without it."""
+    for decorator in kind.decorator_list:
+        words: list[ast.keyword] = []
+        named = decorator
+        if isinstance(decorator, ast.Call):
+            words, named = decorator.keywords, decorator.func
+        if source.meaning(named) == "dataclasses.dataclass":
+            return {word.arg: ast.unparse(word.value) for word in words if word.arg}
+    return None
+
+
+def _named_tuple(name: str) -> tuple[str, str]:
+    return f"{name} is a tuple, so it equals every other message with the same values: {name}(1) == Other(1)", MESSAGE
+
+
+def sent_by(code: Code) -> set[str]:
+    """The names of all that is received, sent, written, set or decided here."""
+    names = set()
+    for node in ast.walk(code):
+        if not isinstance(node, ast.Call):
+            continue
+        if named(node.func) == "upon" and node.args:
+            names.add(named(node.args[0]))
+        place = SAYING.get(node.func.attr) if isinstance(node.func, ast.Attribute) else None
+        argument = node.args[place] if place is not None and len(node.args) > place else None
+        if isinstance(argument, ast.Call):
+            names.add(named(argument.func))
+    return names - {""}
+
+
+# -- rules -------------------------------------------------------------------------------------------------------------
 
 CLOCK = "Set a timer with ctx.set_timer(timer, low, high), and write a rule for it."
 DICE = "Give a timer a range with ctx.set_timer(timer, low, high): the simulator draws the moment at random."
@@ -236,3 +304,84 @@ def _root(node: ast.AST) -> str:
 
 Rule = Callable[[Place], Iterator[Finding]]
 RULES = (forbidden_names, reads_now, changes_what_is_shared, changes_a_message, wrong_messages)
+
+
+# -- recipes -----------------------------------------------------------------------------------------------------------
+# Finds code in a recipe that does not work in a simulated world.
+#
+# A recipe is an ``async def`` that ZooKeeper's clients run. It has calls that must be awaited, and a clock of its own.
+
+SLEEP = "Write `await zk.sleep(seconds)`: it waits on a real server, and in a simulated run."
+AWAIT = "Write `await` before it. Without it, the program does not wait for the answer and does not see an error."
+NARROW = "Name the errors that you expect: after SessionExpiredError every call fails, until `await zk.restart()`."
+
+FORBIDDEN_IN_RECIPES = {
+    "asyncio": ("uses asyncio", SLEEP),
+    "time": ("reads a clock", SLEEP),
+    **dict.fromkeys(("random", "secrets", "uuid", "os.urandom"), ("uses random numbers", NAME)),
+}
+AWAITED = frozenset({"enter", "leave", "again"})
+"""Functions of `consensus_lab.zookeeper.client` that have to be awaited, like every call of a client."""
+
+
+def lint_recipes(source: Source, *names: str) -> list[Finding]:
+    """The problems in these recipes and the functions that they use, or in all of the module. Raises SyntaxError."""
+    return findings_of(RECIPE_RULES, source, names or source.recipes)
+
+
+def is_wrong_on_servers(finding: Finding) -> bool:
+    """Whether this is a mistake on a real server, too, and not only in a simulated run."""
+    return finding.remedy in (AWAIT, NARROW)
+
+
+def is_not_awaited(finding: Finding) -> bool:
+    """Whether Python warns about the same line when it runs."""
+    return finding.remedy == AWAIT
+
+
+def _clocks_and_dice(place: Place) -> Iterator[Finding]:
+    """Clocks and dice of the machine."""
+    for function in functions_of(place.code):
+        local = local_names(function)
+        for node in ast.walk(function):
+            meaning = place.source.meaning(node, local) if isinstance(node, ast.Attribute | ast.Name) else ""
+            begun = next((name for name in FORBIDDEN_IN_RECIPES if meaning.startswith((f"{name}.", name))), None)
+            if begun and "." in meaning:
+                what, remedy = FORBIDDEN_IN_RECIPES[begun]
+                yield place.found(node, f"{what}: {meaning}", remedy)
+
+
+def _not_awaited(place: Place) -> Iterator[Finding]:
+    """A call to ZooKeeper that stands alone on its line, or in a condition."""
+    for node in ast.walk(place.code):
+        call = node.value if isinstance(node, ast.Expr) else getattr(node, "test", None)
+        if isinstance(call, ast.Call) and _asks(call.func):
+            yield place.found(call, f"does not wait for the answer: {ast.unparse(call.func)}(...)", AWAIT)
+
+
+def _asks(function: ast.expr) -> bool:
+    """``zk.create``, ``self.zk.get``, ``enter``: whether a call of this has an answer."""
+    if isinstance(function, ast.Name):
+        return function.id in AWAITED
+    if not isinstance(function, ast.Attribute) or function.attr == "transaction":
+        return False
+    return "zk" in (getattr(function.value, "id", ""), getattr(function.value, "attr", ""))
+
+
+def _catches_all(place: Place) -> Iterator[Finding]:
+    """A loop that catches every error, and so never ends."""
+    for loop in ast.walk(place.code):
+        for node in ast.walk(loop) if isinstance(loop, ast.While) else ():
+            if isinstance(node, ast.ExceptHandler) and _is_broad(node.type) and not _leaves(node):
+                yield place.found(node, "catches every error and tries again", NARROW)
+
+
+def _is_broad(caught: ast.expr | None) -> bool:
+    return caught is None or getattr(caught, "id", "") in ("Exception", "BaseException", "ZookeeperError")
+
+
+def _leaves(handler: ast.ExceptHandler) -> bool:
+    return any(isinstance(node, ast.Raise | ast.Return | ast.Break) for node in ast.walk(handler))
+
+
+RECIPE_RULES = (_clocks_and_dice, _not_awaited, _catches_all, changes_what_is_shared)

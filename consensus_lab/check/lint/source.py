@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -124,3 +124,54 @@ def without_annotations(code: ast.AST) -> Iterator[ast.AST]:
         for child in value if isinstance(value, list) else [value]:
             if isinstance(child, ast.AST):
                 yield from without_annotations(child)
+
+
+# -- findings ----------------------------------------------------------------------------------------------------------
+# A problem in a user's code, with its place and its correction.
+
+
+@dataclass(frozen=True, order=True)
+class Finding:
+    """`file` and `line` say where, `what` is wrong, and `remedy` is what to do instead."""
+
+    file: str
+    line: int
+    what: str
+    remedy: str
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}: {self.what}\n    {self.remedy}"
+
+
+def sorted_findings(findings: Iterable[Finding]) -> list[Finding]:
+    """Sorted by place, without duplicates."""
+    return sorted(set(findings))
+
+
+# -- places ------------------------------------------------------------------------------------------------------------
+# One function or class of a module, as the rules see it.
+
+MUTABLE_CALLS = frozenset(
+    ("list", "dict", "set", "bytearray", "collections.defaultdict", "collections.deque", "collections.Counter")
+)
+
+
+@dataclass(frozen=True)
+class Place:
+    """A function or class at the top level of a module."""
+
+    source: Source
+    code: Code
+
+    def found(self, node: ast.AST, what: str, remedy: str) -> Finding:
+        return Finding(self.source.file, getattr(node, "lineno", 1), what, remedy)
+
+    def is_mutable(self, value: ast.expr) -> bool:
+        """Whether this expression makes something that can change."""
+        made = isinstance(value, ast.Call) and self.source.meaning(value.func) in MUTABLE_CALLS
+        return made or isinstance(value, ast.List | ast.Dict | ast.Set | ast.ListComp | ast.DictComp | ast.SetComp)
+
+
+def named(node: ast.AST) -> str:
+    """The name, if this is one; else empty."""
+    return node.id if isinstance(node, ast.Name) else ""

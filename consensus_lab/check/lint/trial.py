@@ -18,7 +18,7 @@ from textwrap import dedent
 from typing import Any
 
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
-from consensus_lab.check.lint.finding import Finding
+from consensus_lab.check.lint.source import Finding
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.failure import where_raised
 from consensus_lab.kernel.notation import render

@@ -15,14 +15,13 @@ from math import inf
 from typing import NoReturn
 
 from consensus_lab.check.engine.freeze import Unfreezable
-from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.engine.repeated_steps import NotDeterministic
+from consensus_lab.check.engine.local_states import NotDeterministic, RuleRaised
 from consensus_lab.check.engine.search import uncollected
 from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.phases import Costs
 from consensus_lab.check.fuzz.report import Finding, finding_of_run, investigate, more_failures
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, plan_of
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
 from consensus_lab.grading.findings import (
@@ -109,7 +108,7 @@ def survives_script(cast: Cast, beats: str, *, seed: int = 1) -> None:
             index, violation = stage.violations[0]
             trail = tuple(Pick(step.choice, step.world.now) for step in stage.steps[: index + 1])
             calm = SCHEDULES["calm"]
-            failure = Failure(seed, plan_of(seed, cast, calm, ()).profile, ClaimFailed(violation), trail)
+            failure = Failure(seed, plan_of(seed, cast, calm, ()).profile, InvariantViolated(violation), trail)
             refute(Campaign(cast, (), schedule=calm), failure)
         if not is_played:
             script(cast, beats, seed=seed)  # it tells of a rule that raises or never ends

@@ -14,8 +14,8 @@ from contextlib import nullcontext
 from typing import Any
 
 from consensus_lab.check import Ruling
-from consensus_lab.check.engine.what_ran import RAN
-from consensus_lab.check.fuzz.replay import Player
+from consensus_lab.check.fuzz.shortening import Player
+from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import CLIENT, Cast, Force, Node, Note, Process, Send, Start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text

@@ -17,7 +17,7 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 from typing import Any
 
-from consensus_lab.check.engine.what_ran import RAN
+from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.process import Rule

@@ -16,7 +16,7 @@ from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.fuzz import Campaign, Failure, investigate, menu_of
 from consensus_lab.check.fuzz.fault_profile import CALM
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.mutants.searching import played
@@ -114,7 +114,7 @@ class Known(Trial):
             return stage.missed if stage.missed.unmet else Outcome(steps=stage.steps)
         last, violation = stage.violations[0]
         trail = tuple(Pick(step.choice, step.now) for step in stage.steps[: last + 1])
-        return Outcome(violation.invariant.name, failure=Failure(0, CALM, ClaimFailed(violation), trail))
+        return Outcome(violation.invariant.name, failure=Failure(0, CALM, InvariantViolated(violation), trail))
 
 
 class _LenientStage(Stage):
@@ -158,7 +158,9 @@ class Random(Trial):
         if failure is None:
             return Outcome(runs=campaign.statistics.runs)
         error = failure.error
-        return Outcome(error.violation.invariant.name if isinstance(error, ClaimFailed) else RAISES, failure=failure)
+        return Outcome(
+            error.violation.invariant.name if isinstance(error, InvariantViolated) else RAISES, failure=failure
+        )
 
 
 @dataclass(eq=False)

@@ -2,16 +2,16 @@
 
 from consensus_lab.check.fuzz.fault_profile import FaultProfile
 from consensus_lab.check.fuzz.faults import start_faults
-from consensus_lab.check.fuzz.network import run_on_links_of
 from consensus_lab.check.fuzz.nodes import NodeEngine
-from consensus_lab.check.incremental.monitor import ClaimIndex
+from consensus_lab.check.fuzz.simulation import run_on_links_of
+from consensus_lab.check.incremental import InvariantIndex
 from consensus_lab.sim import Pick, World
 
 
 def play_with_faults(
     seed: int,
     nodes: NodeEngine,
-    claims: ClaimIndex,
+    claims: InvariantIndex,
     profile: FaultProfile,
     steps: int,
     trail: list[Pick],

@@ -11,17 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
-from consensus_lab.check.fuzz.events import Event
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
-from consensus_lab.check.fuzz.in_place import NodesInPlace
-from consensus_lab.check.fuzz.network import ConnectionRun, DatagramRun, run_on_links_of
-from consensus_lab.check.fuzz.nodes import NodeEngine
+from consensus_lab.check.fuzz.nodes import CachedNodes, Event, NodeEngine, NodesInPlace
 from consensus_lab.check.fuzz.phases import Phases
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
-from consensus_lab.check.fuzz.simulation import Ending, Run
-from consensus_lab.check.incremental.monitor import ClaimIndex
+from consensus_lab.check.fuzz.simulation import ConnectionRun, DatagramRun, Ending, Run, run_on_links_of
+from consensus_lab.check.incremental import InvariantIndex
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.protocols import replicated_log
 from consensus_lab.scenarios.catalogue import protocol, protocols
@@ -99,7 +95,7 @@ def observed(cast: Cast, seed: int) -> tuple[list[Pick], list[tuple[int, Any]]]:
     run = kind(
         seed,
         CachedNodes(unclaimed),
-        ClaimIndex(unclaimed, unclaimed.invariants, unclaimed.eventually),
+        InvariantIndex(unclaimed, unclaimed.invariants, unclaimed.eventually),
         profile,
         steps=STEPS,
         trail=trail,
@@ -138,7 +134,9 @@ def test_a_run_in_phases_and_a_world_agree_after_every_choice(name: str, first_s
         schedule = Schedule("", "", (Mix(mix.always + mix.sometimes[:6]),), seconds=(1.5,), minority_down=True)
         plan, trail = plan_of(seed, cast, schedule, schedule.kinds_for(cast)), []
         kind = ObservedDatagrams if cast.links is Links.BAG else ObservedConnections
-        run = kind(seed, NodesInPlace(cast), ClaimIndex(cast, (), cast.eventually), plan.profile, steps=0, trail=trail)
+        run = kind(
+            seed, NodesInPlace(cast), InvariantIndex(cast, (), cast.eventually), plan.profile, steps=0, trail=trail
+        )
         Phases(run, schedule, plan).play()
         compare_with_a_world(cast, trail, run.seen)
 
@@ -163,7 +161,7 @@ def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
 
 
 def ending(cast: Cast, seed: int, engine: type[NodeEngine]) -> Ending:
-    claims, profile = ClaimIndex(cast, cast.invariants, cast.eventually), profile_of(seed, cast, menu_of(cast))
+    claims, profile = InvariantIndex(cast, cast.invariants, cast.eventually), profile_of(seed, cast, menu_of(cast))
     run = run_on_links_of(cast)(seed, engine(cast), claims, profile, steps=STEPS)
     start_faults(run)
     return run.play()

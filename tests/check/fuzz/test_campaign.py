@@ -8,10 +8,10 @@ import sys
 import pytest
 
 from consensus_lab.check.engine import search
-from consensus_lab.check.fuzz import MENU, Campaign, cached_nodes, menu_of
+from consensus_lab.check.fuzz import MENU, Campaign, menu_of, nodes
 from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.check.fuzz.nodes import NodeState
-from consensus_lab.check.incremental.observed import Observation
+from consensus_lab.check.incremental import Observation
 from consensus_lab.kernel import Context
 from consensus_lab.mutants.paxos import ForgetPromise
 from consensus_lab.protocols import paxos, three_phase_commit
@@ -23,7 +23,7 @@ from tests.alone import in_a_new_process
 
 PLAY_ONE = """
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.check.fuzz.replay import Player, steps_of
+from consensus_lab.check.fuzz.shortening import Player, steps_of
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.mutants.paxos import ForgetPromise
 cast = protocol("paxos").cast(acceptor=ForgetPromise)
@@ -108,7 +108,7 @@ def test_three_phase_commit_splits_as_soon_as_the_network_may() -> None:
 def test_a_campaign_does_not_confuse_old_and_new_journals(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("consensus_lab.check.fuzz.cached_nodes.MOST_STEPS", 300)
+    monkeypatch.setattr("consensus_lab.check.fuzz.nodes.MOST_STEPS", 300)
     cast = protocol("multi-paxos").cast()
     assert Campaign(cast, menu_of(cast)).run(range(1, 40)) is None
 
@@ -134,7 +134,7 @@ def count_what_a_discarded_cache_leaves() -> None:
     campaign.run(range(1, 20))
     gc.collect()
     before = remembered()
-    cached_nodes.MOST_STEPS = 0
+    nodes.MOST_STEPS = 0
     gc.disable()
     campaign.run([1])
     assert remembered() < before / 2, f"{remembered()} of {before} objects are left"

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Process, View, invariant, summary
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.scenarios.catalogue import protocol
@@ -70,7 +70,7 @@ def test_a_claim_that_reads_more_than_before_is_checked_again() -> None:
     cast = protocol("paxos").cast().claiming(one_disk, both_disks)
     failure = Campaign(cast, menu_of(cast)).run(SEEDS)
     assert failure is not None
-    assert isinstance(failure.error, ClaimFailed)
+    assert isinstance(failure.error, InvariantViolated)
     assert failure.error.violation.invariant is both_disks
 
 
@@ -112,4 +112,4 @@ def test_a_claim_may_compare_classes(has_acceptor: Callable[[View], bool]) -> No
     cast = protocol("paxos").cast().claiming(claim)
     failure = Campaign(cast, menu_of(cast)).run(SEEDS)
     assert failure is not None
-    assert isinstance(failure.error, ClaimFailed)
+    assert isinstance(failure.error, InvariantViolated)

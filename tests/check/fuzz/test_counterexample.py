@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, Failure, Finding, investigate, menu_of
-from consensus_lab.check.fuzz.replay import Player
 from consensus_lab.check.fuzz.report import finding_of_run, more_failures
+from consensus_lab.check.fuzz.shortening import Player
 from consensus_lab.check.linearizability import MODELS, with_service
 from consensus_lab.kernel import Cast, Context, Links, Process, Recovered, Start, message, upon
 from consensus_lab.kernel.client import Call, Reply, Request

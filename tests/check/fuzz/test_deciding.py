@@ -4,10 +4,9 @@ from dataclasses import dataclass, make_dataclass
 
 import pytest
 
-from consensus_lab.check.fuzz.counterexample import Counterexample
-from consensus_lab.check.fuzz.deciding import deciding_steps, end_states, turning_point
+from consensus_lab.check.fuzz.counterexample import Counterexample, deciding_steps, end_states, turning_point
+from consensus_lab.check.fuzz.retelling import facts_of
 from consensus_lab.check.fuzz.stalls import Stall
-from consensus_lab.check.fuzz.wording import facts_of
 from consensus_lab.check.linearizability.models import KeyValue
 from consensus_lab.check.linearizability.service import with_service
 from consensus_lab.kernel import Cast, Invariant, Process, Recovered, Start, message, upon

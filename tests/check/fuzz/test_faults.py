@@ -6,10 +6,10 @@ from itertools import pairwise
 import pytest
 
 from consensus_lab.check.fuzz import MENU, Campaign, Failure, investigate, menu_of
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import COUNTED, OF_DATAGRAMS, profile_of
+from consensus_lab.check.fuzz.nodes import CachedNodes
 from consensus_lab.check.fuzz.simulation import MOST_EVENTS_TO_CONVERGE
-from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
+from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Cast, Context, Invariant, View, invariant, message, upon
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Accept
@@ -83,7 +83,7 @@ def test_a_fault_for_the_leader_hits_the_present_leader() -> None:
 @pytest.mark.long
 def test_nodes_that_are_cut_off_one_by_one_are_back_in_the_same_order_or_in_another() -> None:
     cast = protocol("zab").cast().claiming()
-    nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
+    nodes, claims = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
     first_off_is_first_back = set()
     for seed in range(1, 40):
         trail: list[Pick] = []
@@ -123,9 +123,9 @@ class Spinning(Acceptor):
 @pytest.mark.long
 def test_a_timer_that_never_rests_ends_a_run_also_beside_a_slow_disk() -> None:
     cast = protocol("paxos").cast(acceptor=Spinning)
-    nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
+    nodes, claims = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
     for seed in range(1, 4):
         trail: list[Pick] = []
-        with suppress(ClaimFailed):
+        with suppress(InvariantViolated):
             play_with_faults(seed, nodes, claims, profile_of(seed, cast, ["slow-disk"]), 60, trail, to_the_end=True)
         assert len(trail) < 60 + 6 * MOST_EVENTS_TO_CONVERGE

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, investigate, menu_of
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Cast
 from consensus_lab.mutants import Mutant, bank
 from consensus_lab.scenarios.catalogue import protocol
@@ -100,7 +100,7 @@ def test_it_is_killed_by_this_claim_in_this_seed(name: str, mutant: str) -> None
     cast = under_load(name, wrong, **{wrong.role: wrong.kind})
     failure = Campaign(cast, menu_of(cast), steps=SHORT).run([seed])
     assert failure is not None, f"seed {seed} killed it once"
-    assert isinstance(failure.error, ClaimFailed)
+    assert isinstance(failure.error, InvariantViolated)
     assert failure.error.violation.invariant.name == claim
 
 

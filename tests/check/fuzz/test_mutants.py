@@ -8,10 +8,9 @@ import pytest
 
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, investigate
-from consensus_lab.check.fuzz.replay import Player
 from consensus_lab.check.fuzz.report import searched
-from consensus_lab.check.fuzz.shortening import failing_prefix, refuting
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.fuzz.shortening import Player, failing_prefix, refuting
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Cast
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol
@@ -125,7 +124,7 @@ def test_a_shrunk_run_is_at_most_half_as_long_again_as_the_shortest() -> None:
     cast = played("paxos", "PromiseEveryone")
     failure = Campaign(cast, aimless(cast)).run([1])
     assert failure is not None
-    assert isinstance(failure.error, ClaimFailed)
+    assert isinstance(failure.error, InvariantViolated)
     claim = Always((failure.error.violation.invariant,))
     verdict = searched(cast, investigate(cast, failure), seconds=60).judge(claim)
     assert verdict.story is not None

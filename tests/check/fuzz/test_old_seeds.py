@@ -8,12 +8,10 @@ import hashlib
 import pytest
 
 from consensus_lab.check.fuzz import menu_of
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.fault_profile import profile_of
-from consensus_lab.check.fuzz.in_place import NodesInPlace
-from consensus_lab.check.fuzz.nodes import NodeEngine
-from consensus_lab.check.incremental.monitor import ClaimIndex
+from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine, NodesInPlace
+from consensus_lab.check.incremental import InvariantIndex
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import Pick
 from tests.check.fuzz.runs import play_with_faults
@@ -37,7 +35,7 @@ RECORDED = {
 @pytest.mark.parametrize("name", RECORDED)
 def test_old_seeds_give_their_old_runs(name: str, engine: type[NodeEngine]) -> None:
     cast = cast_of(name, {})
-    claims = ClaimIndex(cast, (), cast.eventually)
+    claims = InvariantIndex(cast, (), cast.eventually)
     lines = []
     for seed in range(1, 13):
         trail: list[Pick] = []

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, Mix, Schedule
-from consensus_lab.check.fuzz.directed import Directed, Wait
 from consensus_lab.check.fuzz.fault_profile import PLOTS
+from consensus_lab.check.fuzz.plots import Directed, Wait
 from consensus_lab.kernel import Invariant
 from consensus_lab.protocols import replicated_log
 from consensus_lab.scenarios.targets import cast_of

@@ -8,10 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.check.engine.local_states import RuleRaised
-from consensus_lab.check.fuzz.cached_nodes import CachedNodes
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
-from consensus_lab.check.fuzz.nodes import NodeEngine
-from consensus_lab.check.incremental.monitor import ClaimFailed, ClaimIndex
+from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine
+from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Cast
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol, protocols
@@ -26,19 +25,19 @@ BUSY = {"zab": {"writes": 3}}
 WRONG = [(name, mutant.name) for name in ("paxos", "multi-paxos", "election", "zab") for mutant in bank(name)]
 
 
-def played(cast: Cast, seed: int, nodes: NodeEngine, claims: ClaimIndex) -> tuple[list[Pick], str | None]:
+def played(cast: Cast, seed: int, nodes: NodeEngine, claims: InvariantIndex) -> tuple[list[Pick], str | None]:
     """The choices of a seed up to the first violation, and the violation."""
     trail: list[Pick] = []
     try:
         play_with_faults(seed, nodes, claims, profile_of(seed, cast, menu_of(cast)), STEPS, trail)
-    except ClaimFailed as error:
+    except InvariantViolated as error:
         return trail, str(error)
     except RuleRaised:
         return trail[:-1], None
     return trail, None
 
 
-def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: ClaimIndex) -> None:
+def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: InvariantIndex) -> None:
     """A `World` finds the same violation after the last choice, and none before."""
     trail, violation = played(cast, seed, nodes, claims)
     world = World.of(cast)
@@ -54,7 +53,7 @@ def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: Clai
 def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str, first_seed: int, amount) -> None:
     wrong = next(each for each in bank(name) if each.name == mutant)
     cast = protocol(name).cast(**{**BUSY.get(name, {}), **wrong.cast, wrong.role: wrong.kind})
-    nodes, claims = CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually)
+    nodes, claims = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
     for seed in range(first_seed, first_seed + amount(1, soak=3)):
         check_against_a_world(cast, seed, nodes, claims)
 
@@ -64,4 +63,4 @@ def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str, first_se
 @given(seed=SEEDS)
 def test_the_reference_fails_at_no_event(name: str, seed: int) -> None:
     cast = protocol(name).cast(**BUSY.get(name, {}))
-    check_against_a_world(cast, seed, CachedNodes(cast), ClaimIndex(cast, cast.invariants, cast.eventually))
+    check_against_a_world(cast, seed, CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually))

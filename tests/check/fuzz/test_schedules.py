@@ -9,7 +9,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.check.fuzz import KINDS, SCHEDULES, Campaign, Costs, Failure, Mix, Schedule, Stalled
 from consensus_lab.check.fuzz.fault_profile import AIMED, REACTIONS
-from consensus_lab.check.incremental.observed import InternedSequence
+from consensus_lab.check.incremental import InternedSequence
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Process, Start, invariant, message, upon
 from consensus_lab.protocols import three_phase_commit
@@ -210,7 +210,7 @@ class Sharing(Process):
 
 @pytest.mark.long
 def test_a_seed_that_fails_only_in_place_does_not_fail(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consensus_lab.check.fuzz.cached_nodes.FIRST_MISSES", -1)
+    monkeypatch.setattr("consensus_lab.check.fuzz.nodes.FIRST_MISSES", -1)
     separate = invariant("SEPARATE", "one list is empty")(lambda view: "no" if view.processes["a"].other else None)
     campaign = Campaign(Cast("sharing", {"a": Sharing()}, invariants=(separate,)), ())
     assert campaign.run(range(1, 4)) is None

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.check.incremental.snapshots import Snapshot, Values
+from consensus_lab.check.incremental import Snapshot, Values
 from consensus_lab.protocols import zab
 from tests.alone import in_a_new_process
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import pytest
 
 from consensus_lab.check.fuzz.storms import CrashPoint, FailedRun, Storms
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.grading.exercise_checks import shortened
 from consensus_lab.kernel import Cast, Context, Process, Start, View, invariant, message, upon
 from consensus_lab.kernel.trace import MICROSECOND
@@ -54,7 +54,7 @@ def test_a_world_repeats_a_run_with_faults_and_agrees_about_it(name: str, first_
     for seed in range(first_seed, first_seed + 5):
         run = whole_run(CASTS[name], STORMY, seed)
         worlds = repeated(CASTS[name], run)
-        assert isinstance(run.error, ClaimFailed)
+        assert isinstance(run.error, InvariantViolated)
         claim = run.error.violation.invariant
         assert [found.invariant for found in worlds[-1].violations()][:1] == ([] if claim is never_ends else [claim])
         fallen = next((step for step, world in enumerate(worlds) if world.violations()), len(run.picks))

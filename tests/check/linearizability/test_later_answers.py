@@ -2,9 +2,8 @@
 
 from consensus_lab.check.linearizability import MODELS
 from consensus_lab.check.linearizability.history import Operation
-from consensus_lab.check.linearizability.judge import judge_part
+from consensus_lab.check.linearizability.judge import Meter, judge_part
 from consensus_lab.check.linearizability.minimise import minimise
-from consensus_lab.check.linearizability.search import Meter
 
 
 def test_the_window_has_both_answers_that_contradict_each_other():

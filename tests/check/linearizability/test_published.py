@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, Model, PartVerdict, Window, judge, minimise
-from consensus_lab.check.linearizability.search import Meter
+from consensus_lab.check.linearizability.judge import Meter
 from tests.check.linearizability.published import PORCUPINE, history, verdicts
 from tests.conftest import missing
 

@@ -15,7 +15,7 @@ import pytest
 from consensus_lab import protocols as shipped_protocols
 from consensus_lab.check import Exploration, Falsified, explore
 from consensus_lab.check.fuzz import Campaign, Failure, menu_of
-from consensus_lab.check.incremental.monitor import ClaimFailed
+from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.trace import header_for, read
 from consensus_lab.on_tcp.cluster import Aftermath
@@ -93,7 +93,7 @@ ALWAYS = [refuter for refuter in REFUTERS if refuter.cast.invariants]
 @each(REFUTERS)
 def test_fuzz_refutes_it(refuter: Refuter) -> None:
     error = fuzzed(str(refuter)).error
-    assert isinstance(error, ClaimFailed)
+    assert isinstance(error, InvariantViolated)
     assert error.violation.invariant.name == refuter.claim
     assert "the check itself failed" not in error.violation.witness
     assert open_goals(end_of(refuter)) == refuter.cast.eventually

@@ -188,7 +188,7 @@ def test_every_order_of_decisions_is_found_also_without_the_chronicle(order: str
 
 
 def test_with_too_many_orders_to_try_a_search_keeps_the_order(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consensus_lab.check.engine.kept.MOST_INTERLEAVINGS", 1)
+    monkeypatch.setattr("consensus_lab.check.engine.aspects.MOST_INTERLEAVINGS", 1)
     with pytest.raises(Falsified):
         explore(ringers(lambda view: nodes(view.decisions) != "baab")).always()
 

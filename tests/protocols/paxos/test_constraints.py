@@ -7,8 +7,7 @@ import pytest
 
 from consensus_lab.check import explore
 from consensus_lab.check.claims import as_invariant
-from consensus_lab.check.liveness.eventually import Eventually
-from consensus_lab.check.liveness.fair_cycles import LoopStory
+from consensus_lab.check.liveness import Eventually, LoopStory
 from consensus_lab.kernel import View
 from consensus_lab.mutants.paxos import AcceptOnlyAbove
 from consensus_lab.protocols.paxos import INVARIANTS, cast

@@ -1,9 +1,9 @@
 """What a search keeps for its claims beyond the nodes, and how it notices that a claim needs more.
 
 Everything that a search keeps makes more states differ. So it begins with the least: processes, journals, and each
-node's own decisions. A view that is asked for more never answers with a substitute. It raises `AspectNotKept`, and the
-search begins again and keeps that, too. If no search of this kind can keep it, the view raises `kernel.Unseen`, and the
-claim is not judged.
+node's own decisions. A view that is asked for more never answers with a substitute. It raises `AspectNotTracked`, and
+the search begins again and keeps that, too. If no search of this kind can keep it, the view raises `kernel.Unseen`,
+and the claim is not judged.
 
 Two things cannot be noticed when they are read, because the view does return something: the number of timeouts, which
 stops at a limit (`AtLeast`), and `decisions`, which are sorted by node and lack repetitions (`try_other_decisions`).
@@ -57,7 +57,7 @@ Aspects = frozenset[Aspect]
 WHOLE_ORDER = Ordered(never)
 
 
-class AspectNotKept(BaseException):
+class AspectNotTracked(BaseException):
     """A claim reads something that the search did not keep. Only the search sees this: it begins again."""
 
     def __init__(self, aspect: Aspect) -> None:
@@ -92,7 +92,7 @@ class AtLeast:
             return True
         if number - self._before > MOST_TIMEOUTS:
             self._refuse()
-        raise AspectNotKept(Counted(-int(-number // 1) - self._before))
+        raise AspectNotTracked(Counted(-int(-number // 1) - self._before))
 
     def _refuse(self, *_: object) -> NoReturn:
         raise Unseen("the exact number of timeouts", "give --timeouts, or use fuzz")
@@ -164,7 +164,7 @@ def try_other_decisions(
     for aspect in lacking:
         others = _repeated(decisions) if aspect == "repeats" else _reordered(decisions)
         if any(question(Rearranged(view, other, depends)) != answer for other in others):
-            raise AspectNotKept(aspect)
+            raise AspectNotTracked(aspect)
 
 
 def _repeated(decisions: list[Decision]) -> Iterator[list[Decision]]:
@@ -182,7 +182,7 @@ def _reordered(decisions: list[Decision]) -> Iterator[list[Decision]]:
         by_node[decision.node].append(decision)
     lanes = list(by_node.values())
     if factorial(len(decisions)) // prod(factorial(len(lane)) for lane in lanes) > MOST_INTERLEAVINGS:
-        raise AspectNotKept(WHOLE_ORDER)
+        raise AspectNotTracked(WHOLE_ORDER)
     return islice(_interleavings(lanes), 1, None)  # the first is node after node, which was asked already
 
 

@@ -1,1 +1,0 @@
-"""Asks a claim again only if something that it reads has changed. The fuzzer and the search use it."""

@@ -1,0 +1,359 @@
+"""The objects whose histories can be judged, by name."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass
+from functools import cache
+from typing import Any, ClassVar, NamedTuple
+
+from consensus_lab.check.linearizability.history import Operation
+from consensus_lab.kernel.introspection import signature_of
+from consensus_lab.kernel.notation import render
+from consensus_lab.language.sentences import tr
+
+# -- model -------------------------------------------------------------------------------------------------------------
+# Sequential specifications: objects that do one thing at a time. Each verb is a method from a state to the next.
+#
+# A method gets the state, the client and the arguments of the call. It returns the next state and the answer, or None
+# if the call cannot take effect in this state. States are hashable values.
+
+Effect = tuple[Hashable, Any] | None
+"""The next state and the answer; None if the call is impossible in this state."""
+
+EVERYTHING = None
+"""The part of an operation that touches the whole object."""
+
+
+@dataclass(frozen=True)
+class Model:
+    """The sequential specification of an object. `initial` is its state before the first operation."""
+
+    initial: Hashable = None
+    name: ClassVar[str]
+    reads: ClassVar[frozenset[str]] = frozenset()  # the verbs that only read
+    part_name: ClassVar[str] = ""  # the word for an independent part
+
+    def __init_subclass__(cls) -> None:
+        if not hasattr(cls, "name"):
+            cls.name = cls.__name__.lower()
+
+    def part(self, operation: Operation) -> Hashable:
+        """The independent part of the object that an operation touches; EVERYTHING if it is not limited to one.
+
+        Linearizability is local (Herlihy and Wing, theorem 1), so the parts can be judged one by one.
+        """
+        return EVERYTHING
+
+    def observes(self, operation: Operation) -> bool:
+        """Whether the operation changes nothing in every state in which it gives this answer."""
+        return operation.verb in self.reads
+
+    def name_of(self, key: Hashable) -> str:
+        """``the register``, or ``key x`` for a part."""
+        return tr("the {object}", object=self.name) if key is EVERYTHING else f"{self.part_name} {render(key)}"
+
+    def apply(self, state: Hashable, operation: Operation) -> Effect:
+        """The effect of an operation in this state. Raises ValueError for impossible arguments."""
+        try:
+            effect: Effect = getattr(self, operation.verb)(state, operation.client, *operation.arguments)
+        except (TypeError, AttributeError) as error:
+            raise ValueError(f"{operation.call} is impossible in the state {render(state)}: {error}") from None
+        return effect
+
+    @classmethod
+    @cache
+    def verbs(cls) -> dict[str, str]:
+        """The verbs with their arguments: ``{"write": "write(value)"}``."""
+        methods = {name: method for kind in reversed(cls.__mro__) for name, method in vars(kind).items()}
+        named = {name: method for name, method in methods.items() if inspect.isfunction(method) and name[0] != "_"}
+        return {name: _written(method) for name, method in named.items() if name not in vars(Model)}
+
+    def refuse_unknown(self, operation: Operation) -> None:
+        """Raise ValueError, which lists the verbs, for an operation that this object does not have."""
+        is_known = operation.verb in self.verbs()
+        if not is_known or not _takes(getattr(type(self), operation.verb), len(operation.arguments)):
+            known = ", ".join(self.verbs().values())
+            if is_known:
+                raise ValueError(f"{operation.call} does not fit: a {self.name} has {known}")
+            raise ValueError(f"a {self.name} has no {operation.verb}: it has {known}")
+        try:
+            hash(operation.arguments)  # the call is slow to write down, so that is done only for the error
+        except TypeError:
+            refuse_changing(operation.arguments, operation.call)
+
+
+_signature = cache(inspect.signature)
+
+
+@cache
+def _takes(verb: Callable[..., Effect], arguments: int) -> bool:
+    """Whether this method can be called with a model, a state, a client and this number of arguments."""
+    try:
+        _signature(verb).bind(*range(3 + arguments))
+    except TypeError:
+        return False
+    return True
+
+
+def refuse_changing(value: Any, name: str) -> None:
+    """Raise ValueError for a value that could change, such as a list: it could not be compared."""
+    try:
+        hash(value)
+    except TypeError as error:
+        raise ValueError(f"{name} cannot be judged, {error}: use tuples for lists") from None
+
+
+def _written(method: Any) -> str:
+    _, _, _, *arguments = signature_of(method).parameters.values()
+    texts = [a.name if a.default is a.empty else f"{a.name}={a.default!r}" for a in arguments]
+    return f"{method.__name__}({', '.join(texts)})"
+
+
+# -- small objects -----------------------------------------------------------------------------------------------------
+# Small objects: a register, a key-value store, locks and a queue. Each method is a verb; see `Model` for its form.
+
+
+class Register(Model):
+    """One value that is read and written as a whole."""
+
+    name = "register"
+    reads = frozenset({"read"})
+
+    def observes(self, operation: Operation) -> bool:
+        return super().observes(operation) or operation.answer is False
+
+    def read(self, value: Hashable, by: str) -> Effect:
+        return value, value
+
+    def write(self, value: Hashable, by: str, new: Any) -> Effect:
+        return new, None
+
+    def cas(self, value: Hashable, by: str, expected: Any, new: Any) -> Effect:
+        """Compare and set: if the value is as expected, replace it. Answers whether it was."""
+        return (new, True) if value == expected else (value, False)
+
+
+class KeyValue(Model):
+    """A value for each key; None if there is none. Each key is an independent object."""
+
+    name = "kv"
+    part_name = "key"
+    reads = frozenset({"get"})
+
+    def observes(self, operation: Operation) -> bool:
+        return super().observes(operation) or operation.answer is False
+
+    def part(self, operation: Operation) -> Hashable:
+        key: Hashable = operation.arguments[0]
+        return key
+
+    def get(self, value: Hashable, by: str, key: Hashable) -> Effect:
+        return value, value
+
+    def put(self, value: Hashable, by: str, key: Hashable, new: Any) -> Effect:
+        return new, None
+
+    def swap(self, value: Hashable, by: str, key: Hashable, new: Any) -> Effect:
+        """Replace the value, and answer with the old one."""
+        return new, value
+
+    def add(self, value: Any, by: str, key: Hashable, amount: int) -> Effect:
+        """Add to a number, and answer with the sum. A missing value counts as 0."""
+        total = (value if isinstance(value, int) else 0) + amount
+        return total, total
+
+    def append(self, value: Any, by: str, key: Hashable, more: Any) -> Effect:
+        return (more if value is None else value + more), None
+
+    def delete(self, value: Hashable, by: str, key: Hashable) -> Effect:
+        return None, None
+
+    def cas(self, value: Hashable, by: str, key: Hashable, expected: Any, new: Any) -> Effect:
+        """Compare and set: if the value is as expected, replace it. Answers whether it was."""
+        return (new, True) if value == expected else (value, False)
+
+
+class Lock(Model):
+    """Locks by name. The state is the client that holds the lock."""
+
+    name = "lock"
+    part_name = "lock"
+
+    def observes(self, operation: Operation) -> bool:
+        return operation.answer is False
+
+    def part(self, operation: Operation) -> Hashable:
+        lock: Hashable = operation.arguments[0]
+        return lock
+
+    def acquire(self, holder: Hashable, by: str, lock: Hashable) -> Effect:
+        """Waits until the lock is free."""
+        return (by, None) if holder is None else None
+
+    def try_acquire(self, holder: Hashable, by: str, lock: Hashable) -> Effect:
+        """Takes the lock if it is free. Answers whether it was."""
+        return (by, True) if holder is None else (holder, False)
+
+    def release(self, holder: Hashable, by: str, lock: Hashable) -> Effect:
+        """Only the holder can."""
+        return (None, None) if holder == by else None
+
+
+@dataclass(frozen=True)
+class Queue(Model):
+    """First in, first out. The state is a tuple with the head first."""
+
+    initial: Hashable = ()
+    name = "queue"
+
+    def observes(self, operation: Operation) -> bool:
+        return operation.verb == "dequeue" and operation.answer is None
+
+    def enqueue(self, waiting: Any, by: str, item: Any) -> Effect:
+        return (*waiting, item), None
+
+    def dequeue(self, waiting: Any, by: str) -> Effect:
+        """Answers with the head; None if the queue is empty."""
+        return (waiting[1:], waiting[0]) if waiting else (waiting, None)
+
+
+# -- znodes ------------------------------------------------------------------------------------------------------------
+# A tree of znodes, as in ZooKeeper, with versions, sequential and ephemeral nodes, and sessions that end.
+#
+# ZooKeeper promises linearizability for its writes, and for a read that follows a sync. A plain read may be stale, so a
+# history with plain reads is judged more strictly than ZooKeeper promises. Errors are answers by their name: ``->
+# NoNode``. The answers follow Apache ZooKeeper 3.9, PrepRequestProcessor.java and DataTree.java. ACLs, quotas and
+# watches are left out.
+
+ROOT = "/"
+ANY = -1
+"""The version that matches every znode."""
+
+NO_NODE, NODE_EXISTS, BAD_VERSION, NOT_EMPTY = "NoNode", "NodeExists", "BadVersion", "NotEmpty"
+NO_CHILDREN_FOR_EPHEMERALS = "NoChildrenForEphemerals"
+ERRORS = (NO_NODE, NODE_EXISTS, BAD_VERSION, NOT_EMPTY, NO_CHILDREN_FOR_EPHEMERALS)
+EPHEMERAL, SEQUENTIAL = "ephemeral", "sequential"
+
+
+class Znode(NamedTuple):
+    """One node. `owner` is the session of an ephemeral node; `born` is how many children it has ever had."""
+
+    data: Any
+    version: int = 0
+    owner: str | None = None
+    born: int = 0
+
+
+Tree = dict[str, Znode]
+
+
+@dataclass(frozen=True)
+class Znodes(Model):
+    """The state is every path with its znode, sorted. At first there is only the root."""
+
+    initial: Hashable = ((ROOT, Znode("")),)
+    name = "znode"
+    part_name = "all below"
+    reads = frozenset({"get", "exists", "children"})
+
+    def observes(self, operation: Operation) -> bool:
+        return super().observes(operation) or operation.answer in ERRORS
+
+    def part(self, operation: Operation) -> Hashable:
+        """The subtree directly below the root. The end of a session may touch every subtree."""
+        path = operation.arguments[0] if operation.arguments else ROOT
+        top = path.split("/")[1] if isinstance(path, str) and path.startswith("/") else ""
+        numbered = operation.verb == "create" and path == f"/{top}" and SEQUENTIAL in operation.arguments
+        return f"/{top}" if top and not numbered else EVERYTHING
+
+    def create(self, state: Any, by: str, path: str, data: Any = "", *flags: str) -> Effect:
+        """Answers with the path, including the number of a sequential node. Flags: ephemeral, sequential."""
+        tree, above = dict(state), parent(path)
+        if above not in tree:
+            return state, NO_NODE
+        if SEQUENTIAL in flags:
+            path = f"{path}{tree[above].born:010d}"
+        if path in tree:
+            return state, NODE_EXISTS
+        if tree[above].owner is not None:
+            return state, NO_CHILDREN_FOR_EPHEMERALS
+        tree[above] = tree[above]._replace(born=tree[above].born + 1)
+        tree[path] = Znode(data, owner=by if EPHEMERAL in flags else None)
+        return kept(tree), path
+
+    def set(self, state: Any, by: str, path: str, data: Any, version: int = ANY) -> Effect:
+        """Answers with the new version."""
+        tree = dict(state)
+        wrong = _refusal(tree, path, version)
+        if wrong:
+            return state, wrong
+        tree[path] = tree[path]._replace(data=data, version=tree[path].version + 1)
+        return kept(tree), tree[path].version
+
+    def delete(self, state: Any, by: str, path: str, version: int = ANY) -> Effect:
+        tree = dict(state)
+        wrong = _refusal(tree, path, version)
+        if wrong or children_of(tree, path):
+            return state, wrong or NOT_EMPTY
+        del tree[path]
+        return kept(tree), None
+
+    def get(self, state: Any, by: str, path: str) -> Effect:
+        """Answers with data and version."""
+        node = dict(state).get(path)
+        return state, (node.data, node.version) if node else NO_NODE
+
+    def exists(self, state: Any, by: str, path: str) -> Effect:
+        """Answers with the version, or NoNode."""
+        node = dict(state).get(path)
+        return state, node.version if node else NO_NODE
+
+    def children(self, state: Any, by: str, path: str) -> Effect:
+        """Answers with the names of the children, sorted."""
+        tree = dict(state)
+        return state, children_of(tree, path) if path in tree else NO_NODE
+
+    def end_session(self, state: Any, by: str) -> Effect:
+        """The client's session is closed or has expired: its ephemeral nodes are deleted."""
+        return kept({path: node for path, node in state if node.owner != by}), None
+
+
+def kept(tree: Tree) -> Hashable:
+    """A tree as a hashable value."""
+    return tuple(sorted(tree.items()))
+
+
+def parent(path: str) -> str:
+    return path.rpartition("/")[0] or ROOT
+
+
+def children_of(tree: Tree, path: str) -> tuple[str, ...]:
+    """Their names, sorted."""
+    return tuple(sorted(other.rpartition("/")[2] for other in tree if other != ROOT and parent(other) == path))
+
+
+def _refusal(tree: Tree, path: str, version: int) -> str | None:
+    """Why a znode cannot be changed; None if it can."""
+    if path not in tree:
+        return NO_NODE
+    return None if version in (ANY, tree[path].version) else BAD_VERSION
+
+
+# -- by name -----------------------------------------------------------------------------------------------------------
+
+MODELS: dict[str, type[Model]] = {kind.name: kind for kind in (KeyValue, Register, Lock, Queue, Znodes)}
+
+__all__ = [
+    "EVERYTHING",
+    "MODELS",
+    "Effect",
+    "KeyValue",
+    "Lock",
+    "Model",
+    "Queue",
+    "Register",
+    "Znodes",
+    "refuse_changing",
+]
