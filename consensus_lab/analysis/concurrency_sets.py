@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check import Explored, reachable
 from consensus_lab.kernel import Address, Cast
-from consensus_lab.protocols.commitment import Voter
+from consensus_lab.protocols.two_phase_commit.invariants import Voter
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.sim import World
 

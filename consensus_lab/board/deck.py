@@ -30,7 +30,6 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import called, fact, told
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Names, Path, Tree, Watch
-from consensus_lab.protocols.timer_words import timer_words
 from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.folds import WAVES, Fold
 from consensus_lab.scenarios.further_requests import picker_after
@@ -446,3 +445,33 @@ def duration(microseconds: int) -> str:
     """``200 ms``, ``9.5 s``."""
     seconds = max(microseconds, 0) / MICROSECOND
     return f"{round(seconds, 1):g} s" if seconds >= 0.95 else f"{math.ceil(seconds * 1000)} ms"
+
+
+def timer_words() -> dict[str, str]:
+    """The words for the library's timers, by the name of the class: several protocols have one for the same timer."""
+    return {
+        "AcksOverdue": tr("the wait for acknowledgements"),
+        "AnswerOverdue": tr("the wait for an answer"),
+        "CommitOverdue": tr("the wait for a decision"),
+        "ConnectTimeout": tr("the attempt to connect"),
+        "DecisionOverdue": tr("the wait for a decision"),
+        "ElectionOverdue": tr("the wait for a better candidate"),
+        "FinalizeWait": tr("the wait for a better vote"),
+        "GrantEnds": tr("the end of a granted lease"),
+        "HeartbeatDue": tr("the next heartbeat"),
+        "InitLimit": tr("the wait for a quorum"),
+        "LeaderSilent": tr("the wait for a leader"),
+        "LeaseEnds": tr("the end of one lease period"),
+        "NothingLearned": tr("the wait for a chosen value"),
+        "NotificationTimeout": tr("the wait for votes"),
+        "OtherOverdue": tr("the reply timeout"),
+        "Overdue": tr("the time limit of an attempt"),
+        "PreAcksOverdue": tr("the wait for acknowledgements"),
+        "PreCommitOverdue": tr("the wait for PreCommit"),
+        "ReadTimeout": tr("the wait to hear the leader"),
+        "ReportsOverdue": tr("the wait for state reports"),
+        "RequestOverdue": tr("the wait for the vote request"),
+        "Tick": tr("the next ping"),
+        "Unanswered": tr("the wait for an answer"),
+        "VotesOverdue": tr("the wait for votes"),
+    }

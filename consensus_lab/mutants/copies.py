@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Context
 from consensus_lab.mutants import Search, wrong
-from consensus_lab.protocols.copies.consistent import ConsistentCopy
-from consensus_lab.protocols.copies.copy import NOTHING
+from consensus_lab.protocols.copies.copy import NOTHING, ConsistentCopy
 from consensus_lab.protocols.copies.messages import Found, OtherOverdue, Read, Written
 
 

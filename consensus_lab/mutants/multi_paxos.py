@@ -12,9 +12,8 @@ from consensus_lab.kernel import Address, Context, Recovered, View, invariant
 from consensus_lab.mutants import Search, wrong
 from consensus_lab.mutants.story_files import file_of_wrong_answers, script_of
 from consensus_lab.protocols.multi_paxos.client import Client
+from consensus_lab.protocols.multi_paxos.invariants import chosen, servers
 from consensus_lab.protocols.multi_paxos.key_value import execute
-from consensus_lab.protocols.multi_paxos.lease import LeaseServer
-from consensus_lab.protocols.multi_paxos.ledger import chosen, servers
 from consensus_lab.protocols.multi_paxos.messages import (
     NOOP,
     Accept,
@@ -32,6 +31,7 @@ from consensus_lab.protocols.multi_paxos.messages import (
 )
 from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer, Reading
 from consensus_lab.protocols.multi_paxos.server import HEARTBEAT, Server
+from consensus_lab.protocols.multi_paxos.variants import LeaseServer
 
 RED_IN_S3_AND_BLUE_CHOSEN = script_of(file_of_wrong_answers("multi-paxos"), "red in s3 and blue chosen")
 """The tests of lesson 04 begin with it."""

@@ -24,8 +24,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     Yes,
 )
 from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN, Participant
-from consensus_lab.protocols.two_phase_commit.paxos_commit import PaxosCommitCoordinator
-from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.variants import PaxosCommitCoordinator, PresumedCommitCoordinator
 
 # -- invariants that the cast does not have, and that some wrong answers violate ---------------------------------------
 

@@ -16,7 +16,7 @@ from typing import Any
 from consensus_lab.kernel import Address, Context, Links, Recovered, Start, View, invariant
 from consensus_lab.mutants import Search, equivalent, wrong
 from consensus_lab.protocols.election.messages import NOBODY, Vote
-from consensus_lab.protocols.zab.evidence import disks, everyone, peers
+from consensus_lab.protocols.zab.invariants import disks, everyone, peers
 from consensus_lab.protocols.zab.learner_handler import Stage, Sync
 from consensus_lab.protocols.zab.messages import (
     ACK,

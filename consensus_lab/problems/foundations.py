@@ -7,7 +7,7 @@ from consensus_lab.check.linearizability import MODELS, Operation, judge, weaker
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.problem import Problem, Run, Table, listed, step_name, ticked, uneven
 from consensus_lab.protocols.ping.messages import Unknown
-from consensus_lab.protocols.transactions.programs import PROGRAMS
+from consensus_lab.protocols.transactions.client import PROGRAMS
 
 
 @uneven

@@ -7,7 +7,7 @@ from typing import Any
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.problems.problem import Problem, Run, listed, ticked
-from consensus_lab.protocols.paxos import ledger
+from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.messages import Prepare
 
 ACCEPTORS, VALUES = ("a1", "a2", "a3", "a4", "a5"), ("red", "blue", "green", "yellow")
@@ -55,7 +55,7 @@ def may_propose(dice: Random) -> Problem | None:
 def is_it_chosen(dice: Random) -> Problem | None:
     """Is a value chosen?"""
     run = _ballots(dice, dice.sample(VALUES[:3], 3))
-    votes, chosen = ledger.votes_by_acceptor(run.world), ledger.chosen(run.world)
+    votes, chosen = invariants.votes_by_acceptor(run.world), invariants.chosen(run.world)
     if sum(map(bool, votes.values())) < (3 if chosen else 4):  # too plainly nothing
         return None
     table = [(tr("Acceptor"), tr("All its votes (ballot)")), *((a, listed(map(_vote, votes[a]))) for a in ACCEPTORS)]

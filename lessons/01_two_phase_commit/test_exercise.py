@@ -17,8 +17,8 @@ from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories import TWO_PHASE_COMMIT
 from consensus_lab.grading.stories.schedule_games import TWO_PHASE_COMMIT as GAMES
 from consensus_lab.kernel import View, invariant
-from consensus_lab.protocols.commitment import termination as everyone_decides
 from consensus_lab.protocols.two_phase_commit import cast
+from consensus_lab.protocols.two_phase_commit.invariants import termination as everyone_decides
 from consensus_lab.protocols.two_phase_commit.messages import State
 
 points = pytest.mark.points

@@ -14,8 +14,8 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises.judge import keeps, keeps_in_each
 from consensus_lab.grading.promises.protocols import three_phase_commit as promises
 from consensus_lab.grading.stories import THREE_PHASE_COMMIT
-from consensus_lab.protocols.commitment import termination as everyone_decides
 from consensus_lab.protocols.three_phase_commit import cast
+from consensus_lab.protocols.two_phase_commit.invariants import termination as everyone_decides
 from consensus_lab.sim.conditions import read_conditions
 
 points = pytest.mark.points

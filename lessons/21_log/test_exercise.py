@@ -22,8 +22,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log import Compact, cast
-from consensus_lab.protocols.replicated_log.deliveries import Deliveries
-from consensus_lab.protocols.replicated_log.invariants import caught_up
+from consensus_lab.protocols.replicated_log.invariants import Deliveries, caught_up
 from consensus_lab.sim import Pick
 
 points = pytest.mark.points

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.protocols import paxos
-from consensus_lab.protocols.paxos import ledger
+from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Decided, Promise
 from consensus_lab.scenarios.catalogue import scenario_files, words_of
 from consensus_lab.scenarios.scenario import load_scenario
@@ -33,9 +33,9 @@ def test_every_story_is_a_figure():
 
 def test_the_worked_example_is_its_run():
     run = load_scenario("paxos/four-ballots").perform()
-    proposals = sorted({vote for _, vote in ledger.votes(run.end)}, key=lambda vote: vote.ballot)
+    proposals = sorted({vote for _, vote in invariants.votes(run.end)}, key=lambda vote: vote.ballot)
     assert [each.value for each in proposals] == ["red", "blue", "red", "blue"]
-    assert ledger.chosen(run.end) == (proposals[-1],)
+    assert invariants.chosen(run.end) == (proposals[-1],)
     for proposal in proposals:
         ballot = proposal.ballot
         promised = ", ".join(each.sender for each in delivered(run.trace, Promise) if each.message.ballot == ballot)
@@ -48,7 +48,7 @@ def test_only_two_promises_can_miss_a_chosen_value():
     for voters in two_quorums.VOTERS:
         for asked in two_quorums.ASKED:
             world = two_quorums.world_after(voters, asked)
-            if any(vote.value != world.processes["p3"].proposal.value for vote in ledger.chosen(world)):
+            if any(vote.value != world.processes["p3"].proposal.value for vote in invariants.chosen(world)):
                 hidden.add((voters, asked))
     assert hidden == {("a1 a2 a3", "a4 a5")}
 

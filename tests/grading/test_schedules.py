@@ -13,8 +13,8 @@ from consensus_lab.grading.exercise_checks import NotWritten, Refuted
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played
 from consensus_lab.grading.stories.schedule_games import PAXOS, TWO_PHASE_COMMIT
 from consensus_lab.mutants.two_phase_commit import CommitsAtTheFirstYes
-from consensus_lab.protocols.commitment import agreement
 from consensus_lab.protocols.two_phase_commit import cast
+from consensus_lab.protocols.two_phase_commit.invariants import agreement
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, play
 

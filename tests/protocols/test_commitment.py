@@ -4,8 +4,10 @@ import pytest
 
 from consensus_lab.kernel import Decision
 from consensus_lab.kernel.notation import parse, vocabulary
-from consensus_lab.protocols import commitment, three_phase_commit, two_phase_commit
-from consensus_lab.protocols.commitment import Commit, Prepared, Voter, is_voter
+from consensus_lab.protocols import three_phase_commit, two_phase_commit
+from consensus_lab.protocols.two_phase_commit import invariants
+from consensus_lab.protocols.two_phase_commit.invariants import Voter, is_voter
+from consensus_lab.protocols.two_phase_commit.messages import Commit, Prepared
 from consensus_lab.scenarios.catalogue import protocol, protocols, words_of
 
 PACKAGES = pytest.mark.parametrize("package", [two_phase_commit, three_phase_commit])
@@ -14,7 +16,7 @@ PACKAGES = pytest.mark.parametrize("package", [two_phase_commit, three_phase_com
 @PACKAGES
 def test_both_protocols_offer_the_same_words_as_their_own(package):
     for word in ("Begin", "Commit", "Abort", "Prepared"):
-        assert getattr(package.messages, word) is getattr(commitment, word)
+        assert getattr(package.messages, word) is getattr(two_phase_commit.messages, word)
 
 
 @PACKAGES
@@ -37,8 +39,8 @@ def test_participants_vote_and_the_coordinator_does_not(package):
 
 @PACKAGES
 def test_both_are_held_to_the_same_claims(package):
-    assert package.INVARIANTS[:5] == commitment.INVARIANTS
-    assert [claim.name for claim in commitment.INVARIANTS] == ["AC1", "AC2", "AC3", "AC4", "LOCKS"]
+    assert package.INVARIANTS[:5] == invariants.INVARIANTS
+    assert [claim.name for claim in invariants.INVARIANTS] == ["AC1", "AC2", "AC3", "AC4", "LOCKS"]
 
 
 @pytest.mark.parametrize(
@@ -52,7 +54,7 @@ def test_ac3_names_the_record_that_is_missing(package, record: str):
         def journal(self, address: str) -> tuple:
             return ()
 
-    witness = commitment.unanimity.check(NothingOnDisk())
+    witness = invariants.unanimity.check(NothingOnDisk())
     assert witness == f"coordinator decided Commit(T1), but p1's disk holds no {record} record"
 
 

@@ -54,9 +54,6 @@ UNSAID = re.compile(
 """In these modules, but in no verdict: errors, and parts of the sentences below."""
 REASONS = (
     "protocols/*/invariants.py",
-    "protocols/*/d[ue]*.py",  # durability and deliveries
-    "protocols/*/primary_order.py",
-    "protocols/commitment.py",
     "mutants/*.py",
     "zookeeper/simulation/invariants.py",
     "scenarios/claims.py",

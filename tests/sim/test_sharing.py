@@ -204,7 +204,8 @@ def test_a_cast_without_processes_is_refused() -> None:
 
 
 def test_agreement_does_not_depend_on_the_order_of_nodes() -> None:
-    from consensus_lab.protocols.commitment import Abort, Commit, agreement
+    from consensus_lab.protocols.two_phase_commit.invariants import agreement
+    from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 
     world = World.of(Cast("toy", {"a": Keeper(), "b": Keeper()}))
     for first, second in (("a", "b"), ("b", "a")):

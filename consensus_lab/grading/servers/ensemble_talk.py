@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import ZabState
 from consensus_lab.sim import Crash, Submit, World
 from consensus_lab.sim.conditions import CALM

@@ -16,8 +16,9 @@ from consensus_lab.mutants import bank
 from consensus_lab.mutants.paxos import NoPromiseCheck, OwnValue
 from consensus_lab.mutants.searching import exploration
 from consensus_lab.mutants.two_phase_commit import CountsMessagesInsteadOfVoters
-from consensus_lab.protocols import commitment, paxos, two_phase_commit
+from consensus_lab.protocols import paxos, two_phase_commit
 from consensus_lab.protocols.paxos.invariants import agreement
+from consensus_lab.protocols.two_phase_commit import invariants
 from consensus_lab.protocols.two_phase_commit.messages import State
 
 
@@ -40,7 +41,7 @@ TWO_PHASE_COMMIT = (
     Game(
         "split a coordinator that counts messages instead of voters",
         explore(two_phase_commit.cast(2, coordinator=CountsMessagesInsteadOfVoters), duplicates=1, timeouts=1),
-        Always((commitment.agreement,)),
+        Always((invariants.agreement,)),
     ),
 )
 PAXOS = (

@@ -6,8 +6,7 @@ from consensus_lab.kernel import Cast, Links
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.clocks.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.clocks.messages import Deposit, Double
-from consensus_lab.protocols.clocks.ordered import OrderedReplica
-from consensus_lab.protocols.clocks.replica import Replica
+from consensus_lab.protocols.clocks.replica import OrderedReplica, Replica
 
 VARIANTS = {"by-stamp": OrderedReplica, "on-arrival": Replica}
 REPLICAS = ("r1", "r2", "r3")

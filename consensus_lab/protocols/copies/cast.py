@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
-from consensus_lab.protocols.copies.available import AvailableCopy
-from consensus_lab.protocols.copies.consistent import ConsistentCopy
-from consensus_lab.protocols.copies.copy import Copy
+from consensus_lab.protocols.copies.copy import AvailableCopy, ConsistentCopy, Copy
 from consensus_lab.protocols.copies.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.copies.messages import Read, Write
 

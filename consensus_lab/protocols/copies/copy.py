@@ -1,11 +1,23 @@
-"""The part that both kinds of copy share: a version on disk. The newer version wins."""
+"""Two kinds of copy, consistent and available. Both keep a version on disk, and the newer version wins."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from consensus_lab.kernel import Address, Context, Process, upon
-from consensus_lab.protocols.copies.messages import Get, Have, Kept, Put, Version
+from consensus_lab.kernel import Address, Context, Process, Recovered, upon
+from consensus_lab.protocols.copies.messages import (
+    Found,
+    Get,
+    Have,
+    Kept,
+    OtherOverdue,
+    Put,
+    Read,
+    Unavailable,
+    Version,
+    Write,
+    Written,
+)
 
 NOTHING = Version(0, "", "nothing")
 OTHER_WITHIN = 1.0
@@ -44,3 +56,109 @@ class Copy(Process):
     def show(self, get: Get, ctx: Context) -> None:
         """Tell the other copy which version this one has."""
         ctx.reply(Have(self.version))
+
+
+# -- consistent copies -------------------------------------------------------------------------------------------------
+# Neither answers alone. If one cannot reach the other, it refuses its clients.
+
+
+@dataclass
+class ConsistentCopy(Copy):
+    """`writing` and `reading` say which request waits for the other copy. A copy handles one request at a time."""
+
+    writing: Version | None = None
+    reading: bool = False
+
+    @upon(Write)
+    def write(self, write: Write, ctx: Context) -> None:
+        """Store the new version, and send it to the other copy."""
+        if self.is_free(ctx):
+            self.writing = self.next_version(write.value)
+            self.keep(self.writing, ctx)
+            ctx.send(self.other, Put(self.writing))
+
+    @upon(Kept)
+    def finish_write(self, kept: Kept, ctx: Context) -> None:
+        """Answer the client, because both copies have the new version."""
+        if kept.version == self.writing:
+            self.answer(Written(kept.version), ctx)
+
+    @upon(Read)
+    def read(self, read: Read, ctx: Context) -> None:
+        """Ask the other copy: it may have a newer version."""
+        if self.is_free(ctx):
+            self.reading = True
+            ctx.send(self.other, Get())
+
+    @upon(Have)
+    def finish_read(self, have: Have, ctx: Context) -> None:
+        """Answer with the newer of the two versions."""
+        self.keep(have.version, ctx)
+        if self.reading:
+            self.answer(Found(self.version), ctx)
+
+    @upon(OtherOverdue)
+    def refuse(self, overdue: OtherOverdue, ctx: Context) -> None:
+        """Refuse the request: without the other copy, the answer might be wrong."""
+        self.answer(Unavailable(), ctx)
+
+    def is_free(self, ctx: Context) -> bool:
+        """Begin to wait for the other copy. Refuse the client if another one is already waiting."""
+        if self.writing or self.reading:
+            ctx.decide(Unavailable())
+            return False
+        ctx.set_timer(OtherOverdue(), OTHER_WITHIN)
+        return True
+
+    def answer(self, answer: Written | Found | Unavailable, ctx: Context) -> None:
+        """Answer the client, and stop waiting."""
+        self.writing, self.reading = None, False
+        ctx.cancel_timer(OtherOverdue())
+        ctx.decide(answer)
+
+
+# -- available copies --------------------------------------------------------------------------------------------------
+# Each answers alone. Afterwards it sends its version to the other copy until that has it.
+
+
+@dataclass
+class AvailableCopy(Copy):
+    """`behind`: the other copy may lack the version that this one has."""
+
+    behind: bool = False
+
+    @upon(Write)
+    def write(self, write: Write, ctx: Context) -> None:
+        """Keep the new version and answer. The other copy learns of it later."""
+        version = self.next_version(write.value)
+        self.keep(version, ctx)
+        ctx.decide(Written(version))
+        self.tell_other(ctx)
+
+    @upon(Read)
+    def read(self, read: Read, ctx: Context) -> None:
+        """Answer with the version of this copy."""
+        ctx.decide(Found(self.version))
+
+    @upon(OtherOverdue)
+    def tell_again(self, overdue: OtherOverdue, ctx: Context) -> None:
+        """Send the version again, because the other copy has not answered."""
+        self.tell_other(ctx)
+
+    @upon(Recovered)
+    def catch_up(self, recovered: Recovered, ctx: Context) -> None:
+        """Send the version again, because after a crash this copy does not know which version the other one has."""
+        self.tell_other(ctx)
+
+    def tell_other(self, ctx: Context) -> None:
+        """Send the newest version, and wait for an answer."""
+        self.behind = True
+        ctx.send(self.other, Put(self.version))
+        ctx.set_timer(OtherOverdue(), OTHER_WITHIN)
+
+    @upon(Kept)
+    def rest(self, kept: Kept, ctx: Context) -> None:
+        """Stop sending, because the other copy has the version."""
+        if kept.version == self.version:
+            self.behind = False
+            ctx.cancel_timer(OtherOverdue())

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from consensus_lab.kernel import View, invariant
-from consensus_lab.protocols.copies.consistent import ConsistentCopy
-from consensus_lab.protocols.copies.copy import NOTHING, Copy
+from consensus_lab.protocols.copies.copy import NOTHING, ConsistentCopy, Copy
 from consensus_lab.protocols.copies.messages import Found, Read, Write, Written
 
 

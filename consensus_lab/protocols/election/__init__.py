@@ -2,12 +2,11 @@
 
 This is the algorithm of Apache ZooKeeper 3.9, FastLeaderElection. No paper describes it: Reed and Junqueira (2008),
 section 4.2, only ask that the winner have the highest zxid of a quorum. Read `messages`, then `elector`, the election
-itself, and `peer`, a server around it. ZAB's server uses the same `Elector`.
+itself, and `peer`, a server around it. `variants` adds pings. ZAB's server uses the same `Elector`.
 """
 
 from consensus_lab.protocols.election import messages
-from consensus_lab.protocols.election.cast import cast, one_election
-from consensus_lab.protocols.election.costs import ELECTIONS, best_cost, worst_cost
+from consensus_lab.protocols.election.cast import ELECTIONS, best_cost, cast, one_election, worst_cost
 from consensus_lab.protocols.election.invariants import INVARIANTS, everyone_agrees
 
 __all__ = [

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
-from consensus_lab.kernel import Address, Cast, Links, Process
+from consensus_lab.kernel import Address, Cast, Cost, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum, Weighted
 from consensus_lab.protocols.election.invariants import INVARIANTS, everyone_agrees
 from consensus_lab.protocols.election.messages import UNTRUSTED, Zxid
 from consensus_lab.protocols.election.peer import Peer
-from consensus_lab.protocols.election.pings import with_pings
+from consensus_lab.protocols.election.variants import with_pings
 
 NAME = "election"
 ZXID = re.compile(r"([0-9]+)\.([0-9]+)")
@@ -100,6 +100,37 @@ def _zxid(text: str) -> Zxid:
     found = ZXID.fullmatch(text)
     refuse_unless(bool(found) or text == "-1", f"zxids are written EPOCH.COUNTER, such as 1.7, or -1; not {text!r}")
     return Zxid(int(found[1]), int(found[2])) if found else UNTRUSTED
+
+
+# -- costs, when all servers start at once with equal logs, and nothing fails or is slow -------------------------------
+# No paper gives a formula. These count what Apache ZooKeeper's FastLeaderElection sends: each server sends its vote to
+# all others, and again whenever it changes. How often it changes depends on the order in which votes arrive.
+
+DELAYS = 2  # a better vote reaches a server, and its new vote comes back; then it waits for finalizeWait
+
+
+def best_cost(servers: int) -> Cost:
+    """All hear the best vote first, so each server except one changes its vote once."""
+    return _cost(servers, changes=servers - 1)
+
+
+def worst_cost(servers: int) -> Cost:
+    """All hear the votes from the worst to the best, so server i changes its vote for each that is better."""
+    return _cost(servers, changes=servers * (servers - 1) // 2)
+
+
+def _cost(servers: int, changes: int) -> Cost:
+    alone = servers == 1
+    return Cost(
+        (servers + changes) * (servers - 1), forced=0, delays=0 if alone else DELAYS, round_trips=0 if alone else 1
+    )
+
+
+ELECTIONS: dict[str, Callable[[int], Cost]] = {
+    "everyone hears the best vote first": best_cost,
+    "everyone hears the votes from the worst to the best": worst_cost,
+}
+"""The order in which votes arrive, with the cost of an election of that many servers."""
 
 
 def one_election(variant: str, servers: int) -> Cast:

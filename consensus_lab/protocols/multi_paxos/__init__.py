@@ -2,12 +2,21 @@
 
 Lamport, Paxos Made Simple (2001), section 3; Chandra, Griesemer and Redstone, Paxos Made Live (2007); van Renesse and
 Altinbuken, Paxos Made Moderately Complex (2015). Read `messages`, then `log`, `acceptor`, `replica` and `leader`.
-`server` combines them, and `client` sends requests. `read_index` and `lease` are two ways to read without a slot.
+`server` combines them, `key_value` is the store, and `client` sends requests. There are two ways to read without a
+slot: `read_index`, and the leases in `variants`.
 """
 
 from consensus_lab.protocols.multi_paxos import messages
-from consensus_lab.protocols.multi_paxos.cast import READS, cast, one_request, some_commands
-from consensus_lab.protocols.multi_paxos.costs import REQUESTS, command_cost, pipelined_command_cost, read_cost
+from consensus_lab.protocols.multi_paxos.cast import (
+    READS,
+    REQUESTS,
+    cast,
+    command_cost,
+    one_request,
+    pipelined_command_cost,
+    read_cost,
+    some_commands,
+)
 from consensus_lab.protocols.multi_paxos.invariants import INVARIANTS
 
 __all__ = [

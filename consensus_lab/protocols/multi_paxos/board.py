@@ -2,17 +2,29 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Look, Names, not_on_disk, remembered, tone_of
-from consensus_lab.protocols.multi_paxos import ledger
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
+from consensus_lab.presentation.picture import (
+    QUIET,
+    Board,
+    Chip,
+    Column,
+    Grid,
+    Look,
+    Names,
+    not_on_disk,
+    remembered,
+    tone_of,
+)
+from consensus_lab.protocols.multi_paxos import invariants as ledger
+from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.messages import Command, LeaseEnds, Returned, State, in_short
-from consensus_lab.protocols.multi_paxos.sentences import WORDING, phase, result_of, say
-
-__all__ = ["WORDING", "board", "phase", "say"]
+from consensus_lab.protocols.paxos.board import is_outdated, old_promise, refusal
 
 MOST_SLOTS = 12
 RECENT = 200
@@ -109,3 +121,174 @@ def _of_client(view: View, me: Address, client: Any) -> Chip:
         return Chip()
     result = result_of(last.request, last.reply)
     return Chip(tr("got {result}", result=result), tone_of(result)) if result else Chip(tr("done"))
+
+
+# -- sentences ---------------------------------------------------------------------------------------------------------
+
+
+def phase(message: Any) -> str | None:
+    """Heartbeats never stop. They say what is committed, and may ask whether their sender still leads."""
+    heartbeats = m.HeartbeatDue | m.Commit | m.Confirm | m.Confirmed | m.LeaseEnds | m.GrantEnds
+    return QUIET if isinstance(message, heartbeats) else None
+
+
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    yield from (*_of_clients(step), *_of_phase_1(step), *_of_phase_2(step), *_of_heartbeats(step), *refusal(step))
+    if isinstance(step.message, m.LeaderSilent | m.Prepare) and getattr(step.old, "granted", False):
+        yield step.fact("{who} must wait, as a lease may still be running.")
+    if isinstance(step.message, m.Accept) and step.new.applied > step.old.applied:
+        yield fact("The Accept also says that the log is chosen up to slot {slot}.", slot=step.message.committed)
+
+
+def _of_clients(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Call():
+            yield step.fact("{who} {who:gets|get} a job: {what}.", what=in_short(step.message))
+        case m.Request():
+            yield step.fact("{senders} {senders:sends|send} {who} the request {what}.", what=in_short(step.message))
+            if step.old.state is m.State.PREPARING:
+                yield step.fact("{who} {who:does|do} not lead yet.", DETAIL)
+            elif step.old.state is not m.State.LEADING:
+                yield step.fact("{who} {who:does|do} not lead.", DETAIL)
+            elif step.old == step.new and not isinstance(step.message.operation, m.Get):  # a read may be done anew
+                yield from _repeated(step)
+        case m.Reply(number=number) if step.old.request and step.old.request.number == number:
+            result = result_of(step.old.request, step.message)
+            yield step.fact("{senders} {senders:answers|answer} {who}: {what}.", what=result or tr("done"))
+        case m.Reply():
+            yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
+        case m.Redirect(_, leader):
+            yield step.fact("{senders} {senders:redirects|redirect} {who} to {leader}.", leader=leader)
+        case m.Unanswered():
+            yield step.fact(
+                "{who} {who:has|have} no answer, and {who:asks|ask} the next server."
+                if len(step.old.servers) > 1
+                else "{who} {who:has|have} no answer, and {who:asks|ask} again."
+            )
+
+
+def _repeated(step: Arrival) -> Iterator[Fact]:
+    if step.old.is_done(step.message):
+        yield step.fact(
+            "{who} {who:recognizes|recognize} the {senders:request|requests} of {senders}, "
+            "and {who:does|do} not apply {senders:it|them} again.",
+            RESULT,
+        )
+    elif step.message in step.old.waiting:
+        yield step.fact("{who} {who:is|are} already working on the {senders:request|requests} of {senders}.", RESULT)
+
+
+def result_of(request: m.Request, reply: m.Reply) -> str:
+    """Empty for a Put. It returns the old value, which a reader would take for the one that was written."""
+    result = tr("no value") if reply.result is None else brief(reply.result)
+    return "" if isinstance(request.operation, m.Put) else result
+
+
+def _of_phase_1(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.LeaderSilent():
+            if step.old.state is m.State.PREPARING:
+                yield step.fact("{who} {who:has|have} waited too long for promises.")
+            else:  # the heartbeats of a lower ballot may have arrived, but they do not count
+                yield step.fact("{who} {who:has|have} heard from no current leader for a while.")
+            if step.new.ballot != step.old.ballot:
+                yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
+        case m.Prepare(ballot) if is_outdated(step):
+            yield step.fact("{who} {who:gets|get} an old request to promise {ballot}.", ballot=brief(ballot))
+        case m.Prepare(ballot, first):
+            yield step.fact("{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot))
+            if step.sends(m.Promise):
+                yield fact("Ballot {ballot} covers all slots from {slot} on.", DETAIL, ballot=brief(ballot), slot=first)
+        case m.Promise(ballot, votes):
+            yield old_promise(step) or step.fact(
+                "{senders} {senders:promises|promise} {what:ballot|the ballots} {what}.", what=brief(ballot)
+            )
+            for vote in votes:
+                yield step.fact(
+                    "{senders} {senders:reports|report} {what:a vote in slot|votes in slots} {what}.",
+                    DETAIL,
+                    what=vote.slot,
+                )
+
+
+def _of_phase_2(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Accept(ballot, slot, command) if step.sends(m.Accepted):
+            vote = tr("{command} in slot {slot}", command=in_short(command), slot=slot)
+            if (old := step.old.votes.get(slot)) and (old.ballot, old.command) == (ballot, command):
+                yield step.fact("{who} only {who:repeats its vote|repeat their votes} for {what}.", what=vote)
+            else:
+                yield step.fact("{who} {who:votes|vote} for {what}.", what=vote)
+        case m.Accept(ballot):
+            yield step.fact("{senders} asks {who} to vote in ballot {ballot}.", ballot=brief(ballot))
+        case m.Accepted(ballot, slot):
+            yield step.fact(
+                "{who} {who:counts its|count their} own {what:vote in slot|votes in slots} {what}."
+                if step.sender == step.to and step.old.leads and step.old.ballot == ballot
+                else "{senders} {senders:confirms|confirm} {what:the vote in slot|the votes in slots} {what}.",
+                what=slot,
+            )
+            if slot in step.old.proposals and slot not in step.new.proposals:
+                yield step.fact("{who} {who:has|have} a majority for {what:slot|slots} {what}.", RESULT, what=slot)
+        case m.CatchUp(first):
+            yield step.fact("{senders} {senders:asks|ask} {who} for the decisions from slot {slot} on.", slot=first)
+        case m.Decisions():
+            yield step.fact("{senders} {senders:sends|send} {who} the missing decisions.")
+        case m.Snapshot(slot):
+            yield step.fact("{senders} {senders:sends|send} {who} a snapshot of the log up to slot {slot}.", slot=slot)
+
+
+def _of_heartbeats(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Commit(_, slot) if slot:
+            yield step.fact("{senders} {senders:tells|tell} {who} that the log is chosen up to slot {slot}.", slot=slot)
+        case m.HeartbeatDue() if step.sends(m.Accept):
+            yield step.fact("{who} {who:is|are} missing an answer, and {who:asks|ask} again.")
+        case m.HeartbeatDue() | m.Commit():
+            yield step.fact("{senders} {senders:sends|send} a heartbeat.", DETAIL)
+        case m.LeaseEnds() if step.old.holds_lease() and not step.new.holds_lease():
+            yield step.fact("{who} no longer {who:holds|hold} a lease, and must ask a quorum before each read.")
+        case m.LeaseEnds():
+            yield step.fact("A lease timer runs out at {who}.", DETAIL)
+        case m.GrantEnds():
+            yield step.fact("{who} {who:is|are} no longer bound by a lease, and may promise a new ballot.")
+        case m.Confirm():
+            yield step.fact("{senders} asks {who} whether {leader} still leads.", leader=step.sender)
+        case m.Confirmed(ballot) if is_outdated(step) or step.old.ballot != ballot or not step.old.leads:
+            yield step.fact("{who} {who:gets|get} an outdated confirmation from {senders}.")
+        case m.Confirmed():
+            yield step.fact("{senders} {senders:confirms|confirm} that {leader} still leads.", leader=step.to)
+
+
+def _of_results(before: View, after: View) -> Iterator[Fact]:
+    """These may come from heartbeats, which a round does not show."""
+    earlier: dict[str, Any] = {**ledger.servers(before)}
+    later: dict[str, Any] = {**ledger.servers(after)}
+    for who, new in later.items():
+        old = earlier.get(who, new)
+        if old.state is not new.state is m.State.LEADING:
+            yield fact("Now {who} {who:leads|lead}.", RESULT, who=who)
+        elif new.state is not old.state is m.State.LEADING and new.seen > old.ballot:
+            yield fact("{who} {who:has|have} heard of a higher ballot, and {who:steps|step} down.", RESULT, who=who)
+        by_index = hasattr(new, "is_confirmed") and not hasattr(new, "holds_lease")  # a lease is confirmed all the time
+        if by_index and new.is_confirmed(new.round) and not old.is_confirmed(new.round):
+            yield fact("A majority has confirmed {who} as leader for the read.", who=who)
+        if new.applied == old.applied + 1:
+            yield fact("{who} {who:applies|apply} slot {slot}.", RESULT, who=who, slot=new.applied)
+        elif new.applied > old.applied:
+            yield fact("{who} {who:applies|apply} the log up to slot {slot}.", RESULT, who=who, slot=new.applied)
+
+
+def _of_record(record: Any) -> str | None:
+    match record:
+        case m.Prepare(ballot):
+            return tr("the promise for {ballot}", ballot=brief(ballot))
+        case m.Accept(_, slot, command):
+            return tr("the vote for {value} in slot {slot}", value=in_short(command), slot=slot)
+        case m.Request():
+            return tr("the number of the request")
+    return tr("a snapshot") if isinstance(record, m.Snapshot) else None
+
+
+WORDING = Wording(_of_step, _of_results, _of_record)
+say = WORDING.say

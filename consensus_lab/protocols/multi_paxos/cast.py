@@ -1,22 +1,22 @@
-"""The cast of Multi-Paxos: servers s1, s2 ... that replicate a key-value store, and clients c1, c2 ..."""
+"""The cast of Multi-Paxos, and its costs: servers s1, s2 ... that replicate a key-value store, and clients c1 ..."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from itertools import cycle
 from typing import Any
 
-from consensus_lab.kernel import CLIENT, Address, Cast, Process
+from consensus_lab.kernel import CLIENT, Address, Cast, Cost, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.multi_paxos.client import Client
-from consensus_lab.protocols.multi_paxos.invariants import EVENTUALLY, INVARIANTS
+from consensus_lab.protocols.multi_paxos.invariants import EVENTUALLY, INVARIANTS, order_of_each_primary
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put
-from consensus_lab.protocols.multi_paxos.lease import LeaseServer
 from consensus_lab.protocols.multi_paxos.messages import Call, Chosen, Installed, Request
-from consensus_lab.protocols.multi_paxos.primary_order import order_of_each_primary
 from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer
 from consensus_lab.protocols.multi_paxos.server import Server
+from consensus_lab.protocols.multi_paxos.variants import LeaseServer
 
 NAME = "multi-paxos"
 READS: dict[str, type[Server]] = {"log": Server, "index": ReadIndexServer, "lease": LeaseServer}
@@ -65,6 +65,43 @@ def cast(
 def stands_for(word: Any, decision: Any) -> bool:
     """Whether a snapshot contains a command. A replica that installs a snapshot does not apply the commands in it."""
     return isinstance(word, Installed) and isinstance(decision, Chosen) and decision.slot <= word.slot
+
+
+# -- costs of a command, while one leader leads and nothing fails ------------------------------------------------------
+# Phase 1 has been done once for all slots. So the cost of a command is "the cost of executing only phase 2": Lamport,
+# Paxos Made Simple (2001), section 3. The command is chosen and answered after two message delays. The other servers
+# learn it one delay later, from a message or from the next proposal.
+
+UNTIL_ALL_KNOW = 3  # message delays: a proposal, a vote, and the news that the command is chosen
+
+
+def command_cost(servers: int) -> Cost:
+    """A single command: a proposal, a vote and the news, to or from each other server. Each server forces its vote."""
+    return Cost(3 * (servers - 1), servers, UNTIL_ALL_KNOW, round_trips=1)
+
+
+def pipelined_command_cost(servers: int) -> Cost:
+    """One more command at the same time. The next proposal brings the news, so there is no message for it."""
+    return Cost(2 * (servers - 1), servers, delays=0, round_trips=0)
+
+
+def read_cost(servers: int) -> Cost:
+    """A read by read index: a question to each other server and its answer, and no write to disk."""
+    return Cost(2 * (servers - 1), forced=0, delays=0, round_trips=1)
+
+
+def lease_read_cost(servers: int) -> Cost:
+    """A read with a lease costs nothing. The heartbeats renew the lease, whether there are reads or not."""
+    return Cost(0, 0, 0, 0)
+
+
+REQUESTS: dict[str, Callable[[int], Cost]] = {
+    "a write": command_cost,
+    "a read in the log": command_cost,
+    "a read by read index": read_cost,
+    "a read by lease": lease_read_cost,
+}
+"""The requests whose cost can be measured, with the formula for that many servers."""
 
 
 def some_commands(servers: int, commands: int, *, wish: str = "add", reads: str = "log") -> Cast:

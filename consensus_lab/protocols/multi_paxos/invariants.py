@@ -6,25 +6,18 @@ for each slot. Van Renesse and Altinbuken (2015), section 2: R1 to R5 on replica
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from itertools import combinations, pairwise
+from typing import NamedTuple
 
-from consensus_lab.kernel import Address, View, invariant, summary
+from consensus_lab.kernel import Address, Decision, View, invariant, summary
 from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.multi_paxos.client import Client
-from consensus_lab.protocols.multi_paxos.history import operations
 from consensus_lab.protocols.multi_paxos.key_value import Get, execute
-from consensus_lab.protocols.multi_paxos.ledger import (
-    advance,
-    announced,
-    bare,
-    chosen,
-    history,
-    log,
-    names,
-    states,
-    voters,
-)
-from consensus_lab.protocols.multi_paxos.machine import StateMachine
+from consensus_lab.protocols.multi_paxos.log import StateMachine
 from consensus_lab.protocols.multi_paxos.messages import (
     BOTTOM,
     Accept,
@@ -32,6 +25,9 @@ from consensus_lab.protocols.multi_paxos.messages import (
     Chosen,
     Command,
     Installed,
+    Invoked,
+    Prepare,
+    Reply,
     Request,
     Returned,
     Snapshot,
@@ -241,7 +237,10 @@ def first_difference(server: Server, machine: StateMachine) -> str:
     return f"knows {render(mine.get(client))} as the last reply to {client}, not {render(right.get(client))}"
 
 
-# -- clients ----------------------------------------------------------------------------------------------------------
+# -- clients -----------------------------------------------------------------------------------------------------------
+# A service is linearizable if each operation seems to take effect at one moment between its call and its return
+# (Herlihy and Wing, 1990). Here the moments are known, because a reply names the slot after which it was made. So it is
+# enough to check that no operation takes effect before another that had returned when it was called.
 
 
 @invariant("Linearizable", "a client that asks after an answer was given sees at least what that answer showed")
@@ -257,6 +256,34 @@ def linearizable(view: View) -> str | None:
             what, slot = show(request), reply.slot
             return f"{what} was answered from slot {slot}, though slot {known} was known to a client when it was asked"
     return None
+
+
+class Operation(NamedTuple):
+    """An operation that has returned, and the last slot that any client knew of when it was called.
+
+    Herlihy and Wing (1990), section 2.
+    """
+
+    request: Request
+    reply: Reply
+    known_slot: int
+
+
+def decisions_commute(one: Decision, other: Decision) -> bool:
+    """Whether two decisions may change places. Clients only notice if one asked before the other was answered."""
+    return {type(one.value), type(other.value)} != {Invoked, Returned}
+
+
+def operations(view: View) -> Iterator[Operation]:
+    """All operations that have returned."""
+    latest = 0
+    known_slot: dict[Request, int] = {}
+    for _, value in view.chronicle_up_to(decisions_commute):
+        if isinstance(value, Invoked):
+            known_slot[value.request] = latest
+        elif isinstance(value, Returned):
+            latest = max(latest, value.reply.slot)
+            yield Operation(value.request, value.reply, known_slot.get(value.request, 0))
 
 
 @invariant("Result", "a client gets the result that its operation has at the slot that the answer names")
@@ -321,3 +348,148 @@ def every_client_is_answered(view: View) -> str | None:
 
 
 EVENTUALLY = (every_client_is_answered,)
+
+
+# -- primary order: an invariant of ZAB that does not hold for Multi-Paxos ---------------------------------------------
+# Junqueira, Reed and Serafini (2011), sections 2 and 3: if the later proposals of a primary depend on its earlier ones,
+# they must be delivered in its order and without gaps. Multi-Paxos decides each slot by itself. So of two proposals
+# under way, the second may survive a crash of the leader and the first may not. This does no harm to commands that do
+# not depend on others. The invariant is checked only if the cast asks for it.
+
+
+@invariant("LocalPrimaryOrder", "the proposals of one primary are delivered in its order and without gaps")
+def order_of_each_primary(view: View) -> str | None:
+    """A command belongs to the primary in whose ballot it got its first vote, as far as disks show it."""
+    orders = proposed_by(view)
+    for replica, commands in delivered_by(view).items():
+        for ballot, order in orders.items():
+            mine = [command for command in commands if command in order]
+            missed = next((wanted for wanted, got in zip(order, mine, strict=False) if wanted != got), None)
+            if missed is not None:
+                later = next(command for command in mine if order.index(command) > order.index(missed))
+                return f"{replica} delivers {show(later)}, before which {ballot.proposer} had proposed {show(missed)}"
+    return None
+
+
+def proposed_by(view: View) -> dict[Ballot, list[Command]]:
+    """For each ballot, the requests that its primary was the first to propose, in the order of slots."""
+    orders: dict[Ballot, list[Command]] = defaultdict(list)
+    seen: set[Command] = set()
+    for accept in sorted((vote for vote, _ in voters(view)), key=lambda accept: (accept.ballot, accept.slot)):
+        if isinstance(accept.command, Request) and accept.command not in seen:
+            seen.add(accept.command)
+            orders[accept.ballot].append(accept.command)
+    return orders
+
+
+def delivered_by(view: View) -> dict[Address, list[Command]]:
+    """For each replica, the commands that it has applied, each once. After a crash it may have applied some again."""
+    delivered: dict[Address, dict[Command, None]] = defaultdict(dict)
+    for node, value in view.decisions:
+        if isinstance(value, Chosen):
+            delivered[node].setdefault(value.command)
+    return {node: list(commands) for node, commands in delivered.items()}
+
+
+# -- the ledger: all votes on disk, and what is chosen in every slot ---------------------------------------------------
+# An acceptor forces each vote before it tells anybody, so its journal contains all votes that it ever cast. Most of
+# these functions are summaries (see `kernel.invariant`), so an invariant is checked again only if one that it reads has
+# changed.
+
+
+@summary
+def names(view: View) -> tuple[Address, ...]:
+    """The servers, also those that are down."""
+    return tuple(me for me, process in view.cast.processes.items() if isinstance(process, Server))
+
+
+@summary
+def quorum(view: View) -> Quorum:
+    """The quorum system for votes."""
+    return next(process.quorum for process in view.cast.processes.values() if isinstance(process, Server))
+
+
+def servers(view: View) -> dict[Address, Server]:
+    """The servers that are up."""
+    return {address: process for address, process in view.processes.items() if isinstance(process, Server)}
+
+
+def history(view: View, server: Address) -> list[Prepare | Accept]:
+    """The promises and votes of a server, in order."""
+    return [record for record in view.journal(server) if isinstance(record, Prepare | Accept)]
+
+
+@summary
+def voted(view: View, server: Address) -> tuple[Accept, ...]:
+    """All votes of a server, without what their proposals say about commits."""
+    return tuple(bare(record) for record in view.journal(server) if isinstance(record, Accept))
+
+
+@lru_cache(maxsize=4096)
+def bare(accept: Accept) -> Accept:
+    """The proposal without `committed`, to compare it with others. Cached, because invariants ask often."""
+    return Accept(accept.ballot, accept.slot, accept.command, 0)
+
+
+@summary
+def voters(view: View) -> tuple[tuple[Accept, tuple[Address, ...]], ...]:
+    """For each proposal, the acceptors that voted for it, by slot and then by ballot."""
+    found: dict[Accept, list[Address]] = defaultdict(list)
+    for server in names(view):
+        for vote in dict.fromkeys(voted(view, server)):
+            found[vote].append(server)
+    return tuple((vote, tuple(found[vote])) for vote in sorted(found, key=by_slot))
+
+
+def by_slot(accept: Accept) -> tuple[int, Ballot]:
+    """The sort key of a proposal: slot, then ballot."""
+    return accept.slot, accept.ballot
+
+
+@summary
+def chosen(view: View) -> tuple[Accept, ...]:
+    """All proposals that a quorum has accepted, by slot and then by ballot."""
+    return tuple(proposal for proposal, who in voters(view) if quorum(view).reached(who))
+
+
+# -- what the replicas have announced ----------------------------------------------------------------------------------
+
+
+@summary
+def announced(view: View) -> tuple[tuple[Address, Chosen], ...]:
+    """The commands that replicas announced when they applied them, each once, with the first replica."""
+    found: list[tuple[Address, Chosen]] = []
+    known: dict[int, list[Command]] = defaultdict(list)
+    for node, value in view.decisions:
+        if isinstance(value, Chosen) and value.command not in known[value.slot]:
+            known[value.slot].append(value.command)
+            found.append((node, value))
+    return tuple(found)
+
+
+@summary
+def log(view: View) -> tuple[Command, ...]:
+    """The commands that were applied, from the first slot up to the first gap."""
+    first: dict[int, Command] = {}
+    for _, applied in announced(view):
+        first.setdefault(applied.slot, applied.command)
+    known: list[Command] = []
+    while len(known) + 1 in first:
+        known.append(first[len(known) + 1])
+    return tuple(known)
+
+
+def states(commands: Sequence[Command]) -> Iterator[StateMachine]:
+    """The states after each slot of a log. It yields one machine, which changes."""
+    machine = StateMachine()
+    yield machine
+    for command in commands:
+        advance(machine, command)
+        yield machine
+
+
+def advance(machine: StateMachine, command: Command | None) -> None:
+    """Apply the command of the next slot."""
+    machine.applied += 1
+    if isinstance(command, Request):
+        machine.perform(command)

@@ -1,14 +1,21 @@
-"""The log of one server: its votes, the decisions that it knows, and a snapshot that replaces old slots.
+"""What one server stores: its log, and the state machine to which it applies the log.
 
-Acceptor and replica both use it.
+The log has the server's votes, the decisions that it knows, and a snapshot that replaces old slots. Acceptor and
+replica both use it.
+
+The state machine is a key-value store with a client table, so that each request takes effect once. A client numbers its
+requests and waits for each answer, so its last reply is enough to recognise a repetition. The table is part of the
+state: it depends on the log alone, is equal on all replicas, and is in every snapshot. Its name is from Liskov and
+Cowling, Viewstamped Replication Revisited (2012), section 4.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from consensus_lab.kernel import Process
-from consensus_lab.protocols.multi_paxos.messages import Accept, Command, Snapshot
+from consensus_lab.kernel import Address, Process
+from consensus_lab.protocols.multi_paxos.key_value import Store, execute
+from consensus_lab.protocols.multi_paxos.messages import Accept, Command, Reply, Request, Snapshot
 
 EMPTY = Snapshot(0, (), ())
 """The state before the first slot, which has number 1."""
@@ -33,3 +40,38 @@ class Log(Process):
         """Remove slots that the snapshot replaces."""
         self.votes = {voted: vote for voted, vote in self.votes.items() if voted > slot}
         self.decisions = {decided: command for decided, command in self.decisions.items() if decided > slot}
+
+
+@dataclass(kw_only=True)
+class StateMachine(Process):
+    """The state after a slot. Lamport, Paxos Made Simple (2001), section 3."""
+
+    applied: int = 0  # the last slot applied; Paxos Made Moderately Complex calls it slot_out - 1
+    store: Store = field(default_factory=dict)
+    client_table: dict[Address, Reply] = field(default_factory=dict)  # the last reply to each client
+
+    def perform(self, request: Request) -> Reply:
+        """Carry out a request, unless it has been done before, and return the reply."""
+        if not self.is_done(request):
+            result = execute(self.store, request.operation)
+            self.client_table[request.client] = Reply(request.client, request.number, result, self.applied)
+        return self.client_table[request.client]
+
+    def is_done(self, request: Request) -> bool:
+        """Whether this request, or a later one of the same client, has been done."""
+        last = self.client_table.get(request.client)
+        return last is not None and last.number >= request.number
+
+    def make_snapshot(self) -> Snapshot:
+        """A snapshot of the whole state."""
+        replies = tuple(self.client_table[client] for client in sorted(self.client_table))
+        return Snapshot(self.applied, tuple(sorted(self.store.items())), replies)
+
+    def adopt(self, snapshot: Snapshot) -> None:
+        """Replace the state with that of a snapshot."""
+        self.applied = snapshot.slot
+        self.store = dict(snapshot.store)
+        self.client_table = {reply.client: reply for reply in snapshot.replies}
+
+
+Machine = StateMachine  # the name in version 0.1.0

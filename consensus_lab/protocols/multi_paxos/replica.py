@@ -6,8 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from consensus_lab.kernel import Context, upon
-from consensus_lab.protocols.multi_paxos.log import Log
-from consensus_lab.protocols.multi_paxos.machine import StateMachine
+from consensus_lab.protocols.multi_paxos.log import Log, StateMachine
 from consensus_lab.protocols.multi_paxos.messages import (
     Accept,
     CatchUp,

@@ -1,21 +1,21 @@
-"""The board of Paxos: Lamport's table of acceptors by ballots.
+"""The board of Paxos: Lamport's table of acceptors by ballots, and a sentence for each round.
 
-The table is read from the disks (`ledger`), so it shows that a value is chosen even if no process knows it.
+The table is read from the disks, so it shows that a value is chosen even if no process knows it.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.kernel import Address, View
+from consensus_lab.kernel import CLIENT, Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import counted, tr
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
-from consensus_lab.protocols.paxos import ledger
+from consensus_lab.protocols.paxos import invariants as ledger
+from consensus_lab.protocols.paxos import messages as m
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Prepare, Round, State
-from consensus_lab.protocols.paxos.sentences import WORDING, phase, say
-
-__all__ = ["WORDING", "board", "phase", "say"]
 
 Cells = dict[tuple[Address, Ballot], Chip]
 MOST_BALLOTS = 24
@@ -99,3 +99,167 @@ def _meeting(view: View, chosen: set[Ballot]) -> Chip:
         )
     apart = tr("{new} counted no promise from a voter in {old}: the quorums do not meet.", **ballots)
     return Chip(apart, "amber") if ballot in chosen else Chip()
+
+
+# -- sentences ---------------------------------------------------------------------------------------------------------
+
+
+def phase(message: Any) -> str | None:
+    """The messages of two ballots never share a round."""
+    ballot = getattr(message, "ballot", None)
+    return ballot and f"{type(message).__name__} {brief(ballot)}"
+
+
+def _of_step(step: Arrival) -> Iterator[Fact]:
+    yield from (*_of_proposers(step), *_of_acceptors(step), *_of_learners(step))
+
+
+def _of_proposers(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Propose(value) if step.sender == CLIENT:
+            yield step.fact("A client asks {who} for {value}.", value=brief(value))
+            for answer in step.sends(m.Decided):
+                yield step.fact("{who} {who:answers|answer} that {value} is chosen.", value=brief(answer.message.value))
+            if not step.effects and step.new.value != value:
+                yield step.fact("{who} {who:is|are} still busy with {value}.", DETAIL, value=brief(step.new.value))
+        case m.Propose(value):
+            yield step.fact("{senders} {senders:leaves|leave} the request for {value} to {who}.", value=brief(value))
+        case m.Promise():
+            yield from _promised(step)
+        case m.Nack():
+            yield from refusal(step)
+            if step.new.ballot != step.old.ballot:
+                yield step.fact("{who} begins ballot {ballot}.", ballot=brief(step.new.ballot))
+        case m.Overdue() if step.new.ballot != step.old.ballot:
+            yield step.fact("{who} has waited too long, and begins ballot {ballot}.", ballot=brief(step.new.ballot))
+
+
+def _promised(step: Arrival) -> Iterator[Fact]:
+    """The ballot of a reported vote is named, because it decides between two values."""
+    ballot, vote = step.message.ballot, step.message.accepted
+    yield old_promise(step) or step.fact("{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot))
+    if vote:
+        yield step.fact(
+            "{senders} {senders:reports|report} {value} from ballot {ballot}.",
+            value=brief(vote.value),
+            ballot=brief(vote.ballot),
+        )
+    is_complete = step.old.promise_quorum.reached(step.old.promises)
+    if step.old.ballot > ballot or (step.old.state is m.State.IDLE and not is_complete):
+        yield step.fact("{who} no longer {who:works|work} on that ballot.", DETAIL)
+    elif step.sender in step.old.promises and step.old == step.new:
+        yield step.fact("{who} {who:counts|count} each acceptor only once.", RESULT)
+    elif is_complete and vote and vote.value != getattr(step.old.proposal, "value", None):
+        yield step.fact("{senders} {senders:answers|answer} too late to count.", RESULT)
+    for proposal in step.sends(m.Accept):
+        yield step.fact("Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(proposal.message.value))
+    if step.old.state is m.State.PREPARING and step.new.state is m.State.IDLE:
+        yield step.fact("The first quorum reports no vote, so {who} {who:has|have} nothing to propose.", RESULT)
+
+
+def is_outdated(step: Arrival) -> bool:
+    """Whether the sender has promised a higher ballot since it sent this message."""
+    return bool(step.message.ballot < getattr(step.before.processes.get(step.sender), "promised", m.BOTTOM))
+
+
+def old_promise(step: Arrival) -> Fact | None:
+    """A promise is told when it arrives. If a higher one has followed it, the present tense would break that one."""
+    ballot = brief(step.message.ballot)
+    if not is_outdated(step):
+        return None
+    if step.sender == step.to:
+        return step.fact("{who} gets its own earlier promise for {ballot}.", DETAIL, ballot=ballot)
+    return step.fact("{who} gets the earlier {senders:promise|promises} of {senders} for {ballot}.", ballot=ballot)
+
+
+def _of_acceptors(step: Arrival) -> Iterator[Fact]:
+    """A student's acceptor may ignore a proposal without saying so."""
+    match step.message:
+        case m.Prepare(ballot):
+            yield step.fact("{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot))
+            yield from refusal(step)
+        case m.Accept(ballot, value) if step.refusal:
+            yield step.fact(
+                "{who} {who:has|have} promised {promised}, and {who:refuses|refuse} {value} in ballot {ballot}.",
+                promised=brief(step.old.promised),
+                value=brief(value),
+                ballot=brief(ballot),
+            )
+        case m.Accept(_, value) if step.old.accepted == step.message and step.sends(m.Accepted):
+            yield step.fact("{who} {who:repeats its vote|repeat their votes} for {what}.", what=brief(value))
+        case m.Accept(ballot, value):
+            yield step.fact(
+                "{who} {who:votes|vote} for {value} in ballot {ballot}."
+                if step.new.accepted == step.message
+                else "{who} {who:refuses|refuse} {value} in ballot {ballot}.",
+                value=brief(value),
+                ballot=brief(ballot),
+            )
+
+
+def refusal(step: Arrival) -> Iterator[Fact]:
+    """Why an acceptor refuses, if it does, or has refused, if its Nack arrives."""
+    if isinstance(step.message, m.Nack):
+        higher = brief(step.message.promised)
+        yield step.fact("{senders} {senders:tells|tell} {who} of the higher ballot {ballot}.", ballot=higher)
+    elif step.refusal and step.old.promised == getattr(step.message, "ballot", None):
+        yield step.fact("{who} {who:does|do} not promise the same ballot twice.")
+    elif step.refusal:
+        yield step.fact(
+            "{who} {who:has|have} already promised {ballot}, and {who:refuses|refuse}.", ballot=brief(step.old.promised)
+        )
+
+
+def _of_learners(step: Arrival) -> Iterator[Fact]:
+    match step.message:
+        case m.Accepted(_, value) if _learns_by_votes(step, value):
+            yield step.fact(
+                "{who} {who:counts|count} enough votes, and {who:learns|learn} that {value} is chosen.",
+                value=brief(value),
+            )
+        case m.Accepted(_, value):
+            yield step.fact(
+                "{senders} {senders:tells|tell} {who} of {senders:its vote|their votes} for {value}.",
+                value=brief(value),
+            )
+        case m.Decided(value):
+            yield step.fact("{senders} {senders:tells|tell} {who} that {value} is chosen.", value=brief(value))
+        case m.NothingLearned():
+            yield step.fact("{who} {who:has|have} learned nothing for some seconds, and {who:wants|want} to find out.")
+        case m.Inquire():
+            yield step.fact("{senders} {senders:asks|ask} {who} to find out what is chosen.")
+
+
+def _learns_by_votes(step: Arrival, value: Any) -> bool:
+    """In the round of a vote, a learner may also hear the value from another node."""
+    old: Any = step.before.processes.get(step.to, step.old)
+    new: Any = step.after.processes.get(step.to, step.new)
+    return bool(old.chosen != value == new.chosen and any(map(new.accept_quorum.reached, new.votes.values())))
+
+
+def newly_chosen(before: Sequence[Any], after: Sequence[Any]) -> Iterator[Fact]:
+    """Compares the proposals that are chosen before and after a round."""
+    for value in (vote.value for vote in before if all(vote.value != each.value for each in after)):
+        yield fact("The disks no longer show that {value} was chosen.", RESULT, value=brief(value))
+    for value in (vote.value for vote in after if vote not in before):
+        if any(vote.value == value for vote in before):
+            yield fact("Now {value} is chosen once more.", RESULT, value=brief(value))
+        else:
+            yield fact(
+                "Now {value} is chosen, too." if before else "Now {value} is chosen.", RESULT, value=brief(value)
+            )
+
+
+def _of_record(record: Any) -> str | None:
+    match record:
+        case m.Prepare(ballot):
+            return tr("the promise for {ballot}", ballot=brief(ballot))
+        case m.Accept(_, value):
+            return tr("the vote for {value}", value=brief(value))
+        case m.Round(ballot):
+            return tr("the new ballot {ballot}", ballot=brief(ballot))
+    return None
+
+
+WORDING = Wording(_of_step, lambda before, after: newly_chosen(ledger.chosen(before), ledger.chosen(after)), _of_record)
+say = WORDING.say

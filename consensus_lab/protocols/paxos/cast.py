@@ -1,4 +1,4 @@
-"""The cast of single-decree Paxos: a process for each role, or servers that play all three roles."""
+"""The cast of single-decree Paxos, with a process for each role or servers that play all three, and its costs."""
 
 from __future__ import annotations
 
@@ -10,15 +10,13 @@ from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.process import constants
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.paxos.acceptor import Acceptor
-from consensus_lab.protocols.paxos.costs import decision_cost
-from consensus_lab.protocols.paxos.distinguished import DistinguishedProposer
-from consensus_lab.protocols.paxos.eager import EagerProposer
 from consensus_lab.protocols.paxos.foresight import ForesightedAcceptor
 from consensus_lab.protocols.paxos.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.paxos.learner import Learner
 from consensus_lab.protocols.paxos.messages import Ballot, Propose
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.server import server_of
+from consensus_lab.protocols.paxos.variants import DistinguishedProposer, EagerProposer
 
 NAME = "paxos"
 LEARNING = {"all": None, "distinguished": 1, "set": 2}
@@ -95,20 +93,6 @@ def _company(proposers: int, acceptors: int, learners: int, servers: int, least:
     )
 
 
-SHOWN = 4
-"""The number of learners when the cost of a decision is measured."""
-
-
-def one_decision(learning: str, acceptors: int) -> Cast:
-    """A cast with a single proposer, to measure the cost of a decision. Compare it with `one_decision_cost`."""
-    return cast(1, acceptors, SHOWN, learning=learning)
-
-
-def one_decision_cost(learning: str, acceptors: int) -> Cost:
-    """The cost of a decision in the paper, for one way of learning."""
-    return decision_cost(acceptors, SHOWN, LEARNING[learning] or SHOWN)
-
-
 @dataclass(frozen=True)
 class Company:
     """The proposers, acceptors and learners: different nodes, or the same nodes in each role.
@@ -139,3 +123,43 @@ class Company:
 def configured(kind: type[Process], configuration: dict[str, object]) -> Process:
     """Make a process of this class, with those settings that it declares."""
     return kind(**{name: configuration[name] for name in constants(kind)})
+
+
+# -- costs of a decision in the paper, with one proposer and no failure ------------------------------------------------
+# Lamport, Paxos Made Simple (2001), sections 2.2 and 2.3. In each phase a message goes to every acceptor and one comes
+# back. Each acceptor tells all learners, or only the distinguished ones, and each of those tells all others.
+
+FORCED = 2  # by each acceptor: its promise and its vote
+ROUND_TRIPS = 2  # prepare and promise, accept and accepted; Decided is a single message without an answer
+VOTED = 4  # message delays until a learner that hears the acceptors has learned: prepare, promise, accept, accepted
+
+
+def learning_messages(tellers: int, learners: int, distinguished: int) -> int:
+    """Messages to learners (section 2.3): acceptors tell each distinguished learner, and each of those the others."""
+    return tellers * distinguished + distinguished * (learners - distinguished)
+
+
+def decision_cost(acceptors: int, learners: int, distinguished: int) -> Cost:
+    """The cost with a process for each role. Each distinguished learner also tells the proposer."""
+    messages = 3 * acceptors + learning_messages(acceptors, learners, distinguished) + distinguished
+    return Cost(messages, 1 + FORCED * acceptors, VOTED + (learners > distinguished), ROUND_TRIPS)
+
+
+def server_cost(servers: int, distinguished: int) -> Cost:
+    """The cost with servers that play all roles. A message to itself costs nothing, and no proposer need be told."""
+    messages = 3 * (servers - 1) + learning_messages(servers, servers, distinguished) - distinguished
+    return Cost(messages, 1 + FORCED * servers, VOTED + (servers > distinguished), ROUND_TRIPS)
+
+
+SHOWN = 4
+"""The number of learners when the cost of a decision is measured."""
+
+
+def one_decision(learning: str, acceptors: int) -> Cast:
+    """A cast with a single proposer, to measure the cost of a decision. Compare it with `one_decision_cost`."""
+    return cast(1, acceptors, SHOWN, learning=learning)
+
+
+def one_decision_cost(learning: str, acceptors: int) -> Cost:
+    """The cost of a decision in the paper, for one way of learning."""
+    return decision_cost(acceptors, SHOWN, LEARNING[learning] or SHOWN)

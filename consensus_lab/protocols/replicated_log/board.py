@@ -12,7 +12,7 @@ from consensus_lab.presentation.picture import Board, Chip, Column, Grid, tone_n
 from consensus_lab.presentation.server_logs import Fields, fields_on_disk, logs_of, parts_of
 from consensus_lab.protocols.replicated_log.application import commands_in
 from consensus_lab.protocols.replicated_log.client import Confirmation, NewCommand, Unconfirmed
-from consensus_lab.protocols.replicated_log.deliveries import Command, Deliveries, name_of
+from consensus_lab.protocols.replicated_log.invariants import Command, Deliveries, name_of
 from consensus_lab.protocols.replicated_log.messages import Compact, Deliver, Submit
 
 MOST_INDEXES = 10

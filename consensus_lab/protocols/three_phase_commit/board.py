@@ -1,4 +1,4 @@
-"""Three-phase commit on the board: the picture of all commit protocols, and a sentence for each round."""
+"""The board of three-phase commit: that of two-phase commit, with sentences for the third phase and the backup."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording
 from consensus_lab.presentation.picture import Board
-from consensus_lab.protocols import commitment_board
 from consensus_lab.protocols.three_phase_commit import messages as m
+from consensus_lab.protocols.two_phase_commit import board as two_phase
 
 
 def board(view: View) -> Board:
     """Here a participant votes first, and locks its data only in the second phase."""
-    return commitment_board.board(view, m.Promised)
+    return two_phase.board(view, m.Promised)
 
 
 def phase(message: object) -> str | None:
@@ -23,13 +23,13 @@ def phase(message: object) -> str | None:
 
 
 def _of_step(step: Arrival) -> Iterator[Fact]:
-    yield from commitment_board.of_step(step, m)
+    yield from two_phase.of_votes_and_decisions(step, m)
     match step.message:
         case m.CanCommit():
-            yield from commitment_board.asked_to_vote(step, m.No)
+            yield from two_phase.asked_to_vote(step, m.No)
         case m.PreCommit():
             yield step.fact("{senders} {senders:tells|tell} {who} that all have voted yes.")
-            yield from commitment_board.too_late(step)
+            yield from two_phase.too_late(step)
             if step.old.state is m.State.ABORT and step.to not in dict(step.before.decisions):
                 yield step.fact("That comes too late for {who}.")
         case m.PreAck():
@@ -42,9 +42,9 @@ def _of_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:has|have} waited too long for the decision.")
     yield from _of_termination(step)
     undecided = m.CanCommit, m.Yes, m.PreCommit, m.DecisionRequest, m.Election, m.StateRequest, m.StateReport
-    yield from commitment_board.overtaken(step, *undecided)
+    yield from two_phase.overtaken(step, *undecided)
     if isinstance(dict(step.before.decisions).get(step.sender), m.Abort):  # after a commit, a PreAck may be repeated
-        yield from commitment_board.overtaken(step, m.PreAck)
+        yield from two_phase.overtaken(step, m.PreAck)
     if step.old.state is m.State.RECOVERING and not step.effects and not isinstance(step.message, m.DecisionRequest):
         yield step.fact("After a crash, {who} {who:waits|wait} only for the decision.", DETAIL)
 
@@ -70,4 +70,4 @@ def _of_termination(step: Arrival) -> Iterator[Fact]:
         yield step.fact("{who} {who:calls|call} an election.")
 
 
-WORDING = Wording(_of_step, commitment_board.of_results, commitment_board.of_record)
+WORDING = Wording(_of_step, two_phase.of_results, two_phase.of_record)

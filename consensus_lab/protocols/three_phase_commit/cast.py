@@ -1,19 +1,19 @@
-"""The cast of three-phase commit, and its variants."""
+"""The cast of three-phase commit, its variants, and their costs."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from consensus_lab.kernel import Address, Cast, Process
+from consensus_lab.kernel import Address, Cast, Cost, Process
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
-from consensus_lab.protocols.commitment import voters_named
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
-from consensus_lab.protocols.three_phase_commit.course import CautiousCoordinator
 from consensus_lab.protocols.three_phase_commit.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.three_phase_commit.messages import Begin
 from consensus_lab.protocols.three_phase_commit.participant import Participant
 from consensus_lab.protocols.three_phase_commit.termination import TerminatingParticipant
+from consensus_lab.protocols.three_phase_commit.variants import CautiousCoordinator
+from consensus_lab.protocols.two_phase_commit.cast import voters_named
 
 NAME = "three-phase-commit"
 COORDINATOR: Address = "coordinator"
@@ -72,3 +72,28 @@ def cast(
         eventually=EVENTUALLY,
         withstands=CRASHES,
     )
+
+
+# -- costs in the textbooks, for n participants and no failure ---------------------------------------------------------
+# Skeen (1981); Bernstein, Hadzilacos and Goodman (1987), section 7.5: five rounds and 5n messages until all have
+# decided. As in two-phase commit, n acknowledgements follow, so that the coordinator can forget the transaction. Every
+# change of state is forced: a participant's vote, its execution and its decision; the coordinator's PreCommit and its
+# decision. The variants differ only after a failure.
+
+UNTIL_COMMITTED = 5  # message delays: canCommit, yes, preCommit, acknowledgement, doCommit
+UNTIL_VOTED = 2  # canCommit, vote
+UNTIL_ABORTED = 3  # canCommit, vote, abort
+
+
+def commit_cost(variant: str, participants: int) -> Cost:
+    """All vote yes."""
+    return Cost(6 * participants, 2 + 3 * participants, UNTIL_COMMITTED, 3)
+
+
+def abort_cost(variant: str, participants: int) -> Cost:
+    """Exactly one participant votes no, and its vote is counted last. It gets a question, but no decision."""
+    yes_voters = participants - 1
+    forced = 1 + 2 * yes_voters + 1
+    if not yes_voters:
+        return Cost(2, forced, UNTIL_VOTED, 1)  # no other participant needs the decision
+    return Cost(4 * yes_voters + 2, forced, UNTIL_ABORTED, 2)

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from consensus_lab.kernel import View, invariant
 from consensus_lab.kernel.notation import render
-from consensus_lab.protocols import commitment
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.messages import Commit, State
 from consensus_lab.protocols.three_phase_commit.participant import Participant
+from consensus_lab.protocols.two_phase_commit import invariants as two_phase
 
 
 @invariant("NB", "nobody commits while a live participant is in doubt")
@@ -30,7 +30,7 @@ def nonblocking(view: View) -> str | None:
     return None
 
 
-INVARIANTS = (*commitment.INVARIANTS, nonblocking)
+INVARIANTS = (*two_phase.INVARIANTS, nonblocking)
 
 
 @invariant("AC5", "once all failures are repaired, every participant decides, unless all have crashed")
@@ -40,7 +40,7 @@ def termination(view: View) -> str | None:
     A participant that has crashed must ask. If all have crashed, nobody can tell which one failed last, and all wait.
     """
     states = {process.state for process in view.processes.values() if isinstance(process, Participant | Coordinator)}
-    return None if states == {State.RECOVERING} else commitment.termination.check(view)
+    return None if states == {State.RECOVERING} else two_phase.termination.check(view)
 
 
 EVENTUALLY = (termination,)

@@ -9,9 +9,9 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
-from consensus_lab.protocols.commitment import Abort, Begin, Commit, Prepared, Verdict
+from consensus_lab.protocols.two_phase_commit.messages import Abort, Begin, Commit, Prepared, Verdict
 
-__all__ = ["Abort", "Begin", "Commit", "Prepared", "Verdict"]  # messages of all commit protocols
+__all__ = ["Abort", "Begin", "Commit", "Prepared", "Verdict"]  # the same as in two-phase commit
 
 
 class State(Enum):

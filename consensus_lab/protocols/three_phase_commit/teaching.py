@@ -1,7 +1,7 @@
 """What protocol.toml refers to: three-phase commit in `contrast`."""
 
-from consensus_lab.protocols.commitment import Abort, Begin, Commit
 from consensus_lab.protocols.three_phase_commit import cast, commit_cost
+from consensus_lab.protocols.two_phase_commit.messages import Abort, Begin, Commit
 from consensus_lab.scenarios.contrast import Player
 
 PLAYER = Player(

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
-from consensus_lab.protocols.transactions.client import Client
+from consensus_lab.protocols.transactions.client import PROGRAMS, Client
 from consensus_lab.protocols.transactions.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.transactions.messages import Transact
-from consensus_lab.protocols.transactions.programs import PROGRAMS
 from consensus_lab.protocols.transactions.store import Level, Store
 
 LEVELS = {level.name.lower().replace("_", "-"): level for level in Level}

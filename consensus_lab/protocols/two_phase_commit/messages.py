@@ -10,12 +10,10 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
-from consensus_lab.protocols.commitment import Abort, Begin, Commit, Prepared, Verdict
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
 
-# Messages of all commit protocols, and those with which Paxos Commit agrees on votes.
-__all__ = ["Abort", "Begin", "Commit", "Prepared", "Verdict"]
-__all__ += ["Accept", "Accepted", "Ballot", "Prepare", "Promise"]
+# What three-phase commit takes from here, and the messages with which Paxos Commit agrees on votes.
+__all__ = ["Abort", "Accept", "Accepted", "Ballot", "Begin", "Commit", "Prepare", "Prepared", "Promise", "Verdict"]
 
 
 class State(Enum):
@@ -33,6 +31,16 @@ class State(Enum):
 
 
 # -- phase 1: the inquiry ---------------------------------------------------------------------------------------------
+
+
+@message
+class Begin:
+    """Client to coordinator: commit this transaction. All participants have done its work.
+
+    Bernstein, Hadzilacos and Goodman (1987), section 7.3.
+    """
+
+    tx: str
 
 
 @message
@@ -66,6 +74,29 @@ class No:
 
 
 @message
+class Commit:
+    """Coordinator to participant: commit. As a record: the decision is to commit.
+
+    Bernstein, Hadzilacos and Goodman (1987), section 7.3.
+    """
+
+    tx: str
+
+
+@message
+class Abort:
+    """Coordinator to participant: roll back. As a record: the decision is to abort.
+
+    Bernstein, Hadzilacos and Goodman (1987), section 7.3.
+    """
+
+    tx: str
+
+
+Verdict = Commit | Abort
+
+
+@message
 class Ack:
     """Participant to coordinator: your decision is on my disk, and you may forget the transaction.
 
@@ -86,6 +117,18 @@ class DecisionRequest:
 
 
 # -- on disk only -----------------------------------------------------------------------------------------------------
+
+
+@message
+class Prepared:
+    """Record of a participant: the value before the transaction (undo) and after it (redo). It can restore either.
+
+    Gray (1978), section 5.8.3.3.
+    """
+
+    tx: str
+    undo: str
+    redo: str
 
 
 @message

@@ -2,7 +2,7 @@
 
 A proposer sends its value to all acceptors at once, without a phase 1. The three kinds of acceptor in `acceptors`
 differ in one line: which proposals they accept. The first kind is safe, but may never choose. The others can choose two
-values. Lamport tries them in this order in Paxos Made Simple (2001), section 2.2. `asking` is one step further.
+values. Lamport tries them in this order in Paxos Made Simple (2001), section 2.2. `variants` goes one step further.
 """
 
 from consensus_lab.protocols.voting import messages

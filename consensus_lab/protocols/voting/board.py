@@ -9,7 +9,7 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of, unwritten
-from consensus_lab.protocols.paxos.sentences import newly_chosen
+from consensus_lab.protocols.paxos.board import newly_chosen
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
 from consensus_lab.protocols.voting.invariants import acceptors, chosen
 from consensus_lab.protocols.voting.messages import Accept, Accepted, Ask, Overdue, Propose, Refused, Report

@@ -5,10 +5,10 @@ from __future__ import annotations
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.voting.acceptors import Acceptor, AcceptsEvery, AcceptsHigher
-from consensus_lab.protocols.voting.asking import AsksFirst, Reports
 from consensus_lab.protocols.voting.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.voting.messages import Propose
 from consensus_lab.protocols.voting.proposer import Proposer
+from consensus_lab.protocols.voting.variants import AsksFirst, Reports
 
 VARIANTS = {"first": Acceptor, "every": AcceptsEvery, "higher": AcceptsHigher, "asking": Reports}
 VALUES = ("red", "blue", "green")

@@ -3,8 +3,8 @@
 Junqueira, Reed and Serafini (2011), as Apache ZooKeeper 3.9 runs it. Read `messages`, then `leader`, `primary`,
 `learner` and `follower`, which follow the phases. `peer` combines an election (`consensus_lab.protocols.election`) with
 the roles. `learner_handler` says how a learner is brought up to date, `history` contains the log, and `application` the
-state that is replicated. Two modules add what a real server needs: `runs` handles many transactions at once, and
-`reconfig` lets servers join and leave.
+state that is replicated. `server` is what all roles share, and `reconfiguration` lets servers join and leave. A real
+server also handles many transactions at once: see `consensus_lab.zookeeper.quorum.batches`.
 
 It differs from Apache's servers in three points. The messages Connect, Connected and Closed stand for what TCP does
 there, because the election and ZAB share one FIFO link between two servers. A leader forgets a learner's
@@ -14,8 +14,16 @@ snapshot, and still counts for the quorum; Apache's keeps what it should have cu
 """
 
 from consensus_lab.protocols.zab import messages
-from consensus_lab.protocols.zab.cast import LOAD, cast, has_elected, one_epoch, one_request
-from consensus_lab.protocols.zab.costs import REQUESTS, epoch_cost, write_cost
+from consensus_lab.protocols.zab.cast import (
+    LOAD,
+    REQUESTS,
+    cast,
+    epoch_cost,
+    has_elected,
+    one_epoch,
+    one_request,
+    write_cost,
+)
 from consensus_lab.protocols.zab.invariants import INVARIANTS
 
 __all__ = [

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
-from consensus_lab.kernel import Address, Cast, Context, Links, Process
+from consensus_lab.kernel import Address, Cast, Context, Cost, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.election.cast import numbers, per_server, voters_among
@@ -22,13 +23,12 @@ from consensus_lab.protocols.zab.application import (
     Put,
     Total,
 )
-from consensus_lab.protocols.zab.durability import delivered_is_kept
 from consensus_lab.protocols.zab.history import History
-from consensus_lab.protocols.zab.invariants import EVENTUALLY, INVARIANTS
+from consensus_lab.protocols.zab.invariants import EVENTUALLY, INVARIANTS, delivered_is_kept
 from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, State, Txn, WriteRequest, ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.reconfiguration.configuration import Members
-from consensus_lab.protocols.zab.reconfiguration.members import ChangingPeer, CounterAndMembers
+from consensus_lab.protocols.zab.reconfiguration.reconfig import ChangingPeer, CounterAndMembers
 from consensus_lab.protocols.zab.server import COUNTER_LIMIT, Settings
 
 NAME = "zab"
@@ -188,27 +188,6 @@ def _wish(application: str, session: int, cxid: int) -> WriteRequest:
     return WriteRequest(session, cxid, operations.get(application, Increment()))
 
 
-# -- casts for measuring costs -----------------------------------------------------------------------------------------
-
-
-def one_request(variant: str, voters: int) -> Cast:
-    """A cast with one write, to measure its cost after the election. Compare it with `REQUESTS`."""
-    observed = "observer" in variant
-    ensemble = cast(voters + observed, observers=("n1",) if observed else ())
-    at = "n1" if "follower" in variant else ensemble.addresses[-1]
-    return replace(ensemble, requests=((at, WriteRequest(1, 1, Increment())),))
-
-
-def one_epoch(voters: int) -> Cast:
-    """A cast of servers with equal logs, to measure the cost of a new epoch. Nobody needs a snapshot."""
-    return cast(voters, logs=("1.1",) * voters, ticking=False)
-
-
-def has_elected(peer: Process) -> bool:
-    """Whether the election is over for this server, so that its messages belong to the new epoch."""
-    return isinstance(peer, Peer) and peer.state is not State.LOOKING
-
-
 # -- the first contents of the disks -----------------------------------------------------------------------------------
 
 
@@ -257,3 +236,53 @@ def _body(application: str, zxid: Zxid) -> Total | Entered | Done:
     if application == "words":
         return Done(f"old {number}")
     return Entered("old", str(number), number) if application == "map" else Total(number)
+
+
+# -- costs without failures, counted from Junqueira, Reed and Serafini (2011), section 4 -------------------------------
+# A write costs three messages for each follower and one forced record for each disk. A new epoch costs two records for
+# each disk, and six message delays: CEPOCH, NEWEPOCH, ACK-E, NEWLEADER, ACK-LD, COMMIT-LD. Two more are for the
+# connection, which the paper assumes. Bringing the followers up to date costs nothing here, because the logs are equal.
+
+BROADCAST = 3  # PROPOSAL, ACK, COMMIT
+RECOVERY = 10  # Connect, Connected, FOLLOWERINFO, LEADERINFO, ACKEPOCH, DIFF, NEWLEADER, ACK, UPTODATE, ACK
+UNTIL_UPTODATE = 8  # ... DIFF and NEWLEADER travel together, and nothing waits for the last ACK
+
+
+def write_cost(servers: int, observers: int = 0, *, at_leader: bool = True) -> Cost:
+    """One write at the leader, or at a follower, which must ask its leader first."""
+    followers, asked = servers - 1, 0 if at_leader else 1
+    if followers == 0:
+        return Cost(messages=observers, forced=1, delays=1 + bool(observers), round_trips=1)
+    return Cost(BROADCAST * followers + observers + asked, servers, BROADCAST + asked, (BROADCAST + asked) // 2)
+
+
+def epoch_cost(servers: int) -> Cost:
+    """From the end of an election until all servers serve clients, if all have the same log."""
+    followers = servers - 1
+    return Cost(RECOVERY * followers, 2 * servers, UNTIL_UPTODATE, (UNTIL_UPTODATE + 1) // 2)
+
+
+REQUESTS: dict[str, Callable[[int], Cost]] = {
+    "a write at the leader": write_cost,
+    "a write at the leader, of which an observer is told": partial(write_cost, observers=1),
+    "a write at a follower": partial(write_cost, at_leader=False),
+}
+"""The requests whose cost can be measured after the election, with the formula for that many voters."""
+
+
+def one_request(variant: str, voters: int) -> Cast:
+    """A cast with one write, to measure its cost after the election. Compare it with `REQUESTS`."""
+    observed = "observer" in variant
+    ensemble = cast(voters + observed, observers=("n1",) if observed else ())
+    at = "n1" if "follower" in variant else ensemble.addresses[-1]
+    return replace(ensemble, requests=((at, WriteRequest(1, 1, Increment())),))
+
+
+def one_epoch(voters: int) -> Cast:
+    """A cast of servers with equal logs, to measure the cost of a new epoch. Nobody needs a snapshot."""
+    return cast(voters, logs=("1.1",) * voters, ticking=False)
+
+
+def has_elected(peer: Process) -> bool:
+    """Whether the election is over for this server, so that its messages belong to the new epoch."""
+    return isinstance(peer, Peer) and peer.state is not State.LOOKING

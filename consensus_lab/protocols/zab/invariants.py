@@ -1,29 +1,31 @@
-"""The invariants of ZAB: the ten of Apache ZooKeeper's specification Zab.tla, with their names.
+"""The invariants of ZAB: the ten of Apache ZooKeeper's specification Zab.tla, with their names, and four about disks.
 
 Junqueira, Reed and Serafini (2011), section 3. A transaction is delivered if a server knows that it is committed.
-`durability` has more, which are about disks.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import combinations, pairwise
+from typing import Any
 
 from consensus_lab.kernel import Address, View, invariant, summary
 from consensus_lab.kernel.notation import render
-from consensus_lab.protocols.zab.durability import DURABILITY
-from consensus_lab.protocols.zab.evidence import (
-    Delivered,
-    announced,
-    cut_by,
-    delivered,
-    disk_of,
-    entered_by,
-    logged_by,
-    names,
-    peers,
+from consensus_lab.protocols.zab.messages import (
+    AcceptedEpoch,
+    CurrentEpoch,
+    Logged,
+    LoggedRun,
+    Snapshot,
+    State,
+    Truncated,
+    Txn,
+    ZabState,
+    Zxid,
 )
-from consensus_lab.protocols.zab.messages import State, Txn, ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 
 
@@ -173,6 +175,85 @@ def follows(view: View, follower: Address) -> Address | None:
     return peer.leader if isinstance(peer, Peer) and peer.zab_state is ZabState.BROADCAST else None
 
 
+# -- durability --------------------------------------------------------------------------------------------------------
+# Zab.tla assumes a disk that never fails. These invariants say what a server that crashes and comes back needs instead.
+
+
+@invariant("Durable", "what was delivered or answered to a client is on the disks of a quorum")
+def on_a_quorum_of_disks(view: View) -> str | None:
+    known, held = announced(view), disks(view)
+    quorum = next(iter(everyone(view).values())).quorum_after(txn for _, txn in known)
+    for _, txn in known:
+        holders = [address for address, disk in held.items() if disk.holds(txn)]
+        if not holders:
+            return f"{render(txn)} was delivered, but no disk has it"
+        if not quorum.reached(holders):
+            return f"{render(txn)} was delivered, and is only on {', '.join(holders)}"
+    return None
+
+
+@invariant("NothingUndone", "no server removes what it has delivered")
+def delivered_is_kept(view: View) -> str | None:
+    """TRUNC must not cut committed transactions, and a snapshot that replaces a log must contain all of it.
+
+    A transaction may be cut before it is delivered and come back later: when a follower has lost its connection, the
+    leader sends again what is outstanding.
+    """
+    for address in names(view):
+        for txn, record in cut_by(view, address):
+            if not disk_of(view, address).holds(txn) and (address, txn) in view.decisions:
+                return f"{address} has delivered {render(txn)}, and discarded it with {render(record)}"
+    return None
+
+
+@invariant("Epochs", "on every disk acceptedEpoch and currentEpoch only grow, and currentEpoch is never the higher one")
+def epochs_rise(view: View) -> str | None:
+    """Check each server by itself."""
+    return next(filter(None, (wrong_epochs(view, address) for address in names(view))), None)
+
+
+@summary
+def wrong_epochs(view: View, address: Address) -> str | None:
+    """The problem with the epochs on a disk, or None."""
+    disk = disk_of(view, address)
+    if disk.fallen:
+        return f"{address}: {disk.fallen}"
+    if disk.accepted < disk.current:
+        return f"{address} has accepted epoch {disk.accepted}, and is in {disk.current}"
+    return None
+
+
+@invariant("Replicas", "two servers that have processed the same transactions have the same state")
+def same_state(view: View) -> str | None:
+    """This includes transactions that are not committed: equal logs lead to equal states."""
+    for one, other in combinations(names(view), 2):
+        last = last_applied(view, one)
+        if last is not None and last == last_applied(view, other):
+            mine, theirs = replica_of(view, one), replica_of(view, other)
+            if mine != theirs:
+                return f"after the same, {one} is in state {render(mine)}, {other} in {render(theirs)}"
+    return None
+
+
+@summary
+def last_applied(view: View, address: Address) -> Zxid | None:
+    """The zxid of the last transaction that a server has applied to its state, or None if it is down."""
+    peer = view.processes.get(address)
+    if not isinstance(peer, Peer):
+        return None
+    history = peer.history
+    return history.log[history.processed - 1].zxid if history.processed else history.base.zxid
+
+
+@summary
+def replica_of(view: View, address: Address) -> Any:
+    """The state of a server as a value, or None if it is down."""
+    peer = view.processes.get(address)
+    return peer.replica if isinstance(peer, Peer) else None
+
+
+# -- all invariants, and the goal --------------------------------------------------------------------------------------
+
 INVARIANTS = (
     nothing_illegal,
     one_leader_at_a_time,
@@ -184,7 +265,10 @@ INVARIANTS = (
     order_of_each_primary,
     order_of_primaries,
     primary_knows,
-    *DURABILITY,
+    on_a_quorum_of_disks,
+    delivered_is_kept,
+    epochs_rise,
+    same_state,
 )
 
 
@@ -235,3 +319,179 @@ def up_to_last(txns: Sequence[Txn], common: set[Txn]) -> list[Txn]:
 
 def first_of(txns: set[Txn]) -> str:
     return render(min(txns, key=lambda txn: txn.zxid))
+
+
+# -- what each server has delivered ------------------------------------------------------------------------------------
+# A server that is up knows how much of its log is committed. The decisions contain everything that was ever announced,
+# except what a server found on its own disk when it was switched on. The journals contain the rest, also for servers
+# that are down.
+
+
+def peers(view: View) -> dict[Address, Peer]:
+    """The servers that are up."""
+    return {address: peer for address, peer in view.processes.items() if isinstance(peer, Peer)}
+
+
+def everyone(view: View) -> dict[Address, Peer]:
+    """All servers as they were cast, also those that are down."""
+    return {address: peer for address, peer in view.cast.processes.items() if isinstance(peer, Peer)}
+
+
+@summary
+def names(view: View) -> tuple[Address, ...]:
+    """The addresses of all servers."""
+    return tuple(everyone(view))
+
+
+@dataclass(frozen=True)
+class Delivered:
+    """What a server has delivered: everything up to `base`, and then these transactions.
+
+    Junqueira, Reed and Serafini (2011), section 3.
+    """
+
+    base: Zxid
+    txns: tuple[Txn, ...]
+
+    @classmethod
+    def by(cls, peer: Peer) -> Delivered:
+        """What a server has delivered, from the part of its log that it knows to be committed."""
+        history = peer.history
+        count = bisect_right(history.log, peer.last_committed, key=lambda txn: txn.zxid)
+        return cls(min(history.base.zxid, peer.last_committed), tuple(history.log[:count]))
+
+    def begins(self, other: Delivered) -> bool:
+        """Whether the other server has delivered the same, and perhaps more."""
+        return self.base == other.base and self.txns == other.txns[: len(self.txns)]
+
+    def beyond(self, zxid: Zxid) -> Sequence[Txn]:
+        """The transactions that it has delivered after this zxid."""
+        return [txn for txn in self.txns if txn.zxid > zxid]
+
+
+def delivered(view: View) -> dict[Address, Delivered]:
+    """What each server that is up has delivered."""
+    found = ((address, delivered_by(view, address)) for address in names(view))
+    return {address: seen for address, seen in found if seen is not None}
+
+
+@summary
+def delivered_by(view: View, address: Address) -> Delivered | None:
+    """What one server has delivered, or None if it is down."""
+    peer = view.processes.get(address)
+    return Delivered.by(peer) if isinstance(peer, Peer) else None
+
+
+@summary
+def logged_by(view: View, address: Address) -> tuple[Txn, ...]:
+    """The log of a server in memory. It is empty while the server is down."""
+    peer = view.processes.get(address)
+    return tuple(peer.history.log) if isinstance(peer, Peer) else ()
+
+
+@summary
+def announced(view: View) -> tuple[tuple[Address, Txn], ...]:
+    """All transactions that were ever delivered, each once, with the first server."""
+    found: list[tuple[Address, Txn]] = []
+    known: dict[Zxid, list[Txn]] = defaultdict(list)
+    for address, txn in view.decisions:
+        if isinstance(txn, Txn) and txn not in known[txn.zxid]:
+            known[txn.zxid].append(txn)
+            found.append((address, txn))
+    return tuple(found)
+
+
+# -- what each disk holds ----------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Disk:
+    """The present and the earlier contents of a journal.
+
+    Junqueira, Reed and Serafini (2011), section 4, the persistent variables.
+    """
+
+    log: tuple[Txn, ...]
+    accepted: int
+    current: int
+    base: Zxid
+    leaders: tuple[tuple[int, Address], ...]  # the leaders that it has followed, and their epochs
+    cut: tuple[tuple[Txn, Any], ...]  # the transactions that it has cut off, and the record that says so
+    fallen: str  # an epoch that was lower than one before it
+
+    def holds(self, txn: Txn) -> bool:
+        """Whether the disk contains this transaction, also in a snapshot."""
+        return txn.zxid <= self.base or txn in self.log
+
+
+class Replay:
+    """Reads a journal, record by record. Junqueira, Reed and Serafini (2011), section 4."""
+
+    def __init__(self, first: Peer) -> None:
+        self._log = list(first.history.log)
+        self._accepted = first.accepted_epoch
+        self._current = first.current_epoch
+        self._base = first.history.base.zxid
+        self._leaders: list[tuple[int, Address]] = []
+        self._cut: list[tuple[Txn, Any]] = []
+        self._fallen = ""
+
+    def read(self, record: Any) -> None:
+        """Read the next record."""
+        match record:
+            case Logged(txn):
+                self._log.append(txn)
+            case LoggedRun(txns):
+                self._log += txns
+            case AcceptedEpoch(epoch):
+                self._rise("acceptedEpoch", self._accepted, epoch)
+                self._accepted = epoch
+            case CurrentEpoch(epoch, leader):
+                self._rise("currentEpoch", self._current, epoch)
+                self._current = epoch
+                self._leaders.append((epoch, leader))
+            case Truncated(zxid):
+                self._keep(zxid, record)
+            case Snapshot(zxid):
+                self._keep(zxid, record)
+                self._log, self._base = [], zxid
+
+    def _keep(self, zxid: Zxid, record: Any) -> None:
+        self._cut += [(txn, record) for txn in self._log if txn.zxid > zxid]
+        self._log = [txn for txn in self._log if txn.zxid <= zxid]
+
+    def _rise(self, what: str, before: int, after: int) -> None:
+        if after < before:
+            self._fallen = f"{what} falls from {before} to {after}"
+
+    @property
+    def disk(self) -> Disk:
+        """The disk after the records read so far."""
+        log, leaders, cut = tuple(self._log), tuple(self._leaders), tuple(self._cut)
+        return Disk(log, self._accepted, self._current, self._base, leaders, cut, self._fallen)
+
+
+@summary
+def disk_of(view: View, address: Address) -> Disk:
+    """The disk of a server, which may be down."""
+    replay = Replay(everyone(view)[address])
+    for record in view.journal(address):
+        replay.read(record)
+    return replay.disk
+
+
+def disks(view: View) -> dict[Address, Disk]:
+    """The disk of each server."""
+    return {address: disk_of(view, address) for address in names(view)}
+
+
+@summary
+def entered_by(view: View, address: Address) -> tuple[tuple[int, Address], ...]:
+    """The leaders that a server has followed, and their epochs, from its disk."""
+    return disk_of(view, address).leaders
+
+
+@summary
+def cut_by(view: View, address: Address) -> tuple[tuple[Txn, Any], ...]:
+    """The transactions that a server has cut off, and the records that say so."""
+    return disk_of(view, address).cut

@@ -2,7 +2,7 @@
 
 Packets have their names in capitals, as in Apache ZooKeeper 3.9, Leader and LearnerHandler. Bytes of a packet that are
 missing here are constants (a protocol version) or belong to the application (the time and digest of a transaction). The
-two packets for reconfiguration are in `reconfig`.
+two packets for reconfiguration are in `reconfiguration`, and what is written to disk is in `records`.
 """
 
 from __future__ import annotations
@@ -56,14 +56,6 @@ from consensus_lab.protocols.zab.records import (
     Snapshot,
     Truncated,
     Txn,
-)
-from consensus_lab.protocols.zab.requests import (
-    ConnectionLoss,
-    ConnectRequest,
-    ReadRequest,
-    Response,
-    SyncRequest,
-    WriteRequest,
 )
 
 __all__ = [
@@ -255,6 +247,72 @@ class INFORM:
     txn: Txn
 
 
+# -- clients' requests, and the answers --------------------------------------------------------------------------------
+# `session` is the number of a client's session, and `cxid` counts its requests. A server answers the requests of a
+# session in order.
+
+
+@message
+class WriteRequest:
+    """Client to any server: a write, number `cxid` of this session. Apache ZooKeeper 3.9, Request."""
+
+    session: int
+    cxid: int
+    operation: Any
+
+
+@message
+class ReadRequest:
+    """Client to any server: a read. The answer may be old, but not older than the session's own writes.
+
+    Apache ZooKeeper 3.9, CommitProcessor.
+    """
+
+    session: int
+    cxid: int
+    query: Any
+
+
+@message
+class SyncRequest:
+    """Client to any server: catch up with the leader first, so that my later reads see all that is committed now.
+
+    Apache ZooKeeper 3.9, SyncRequest.
+    """
+
+    session: int
+    cxid: int
+
+
+@message
+class ConnectRequest:
+    """Client to any server: I come from another server, with this session. Apache ZooKeeper 3.9, ConnectRequest."""
+
+    session: int
+    timeout: int = 4000  # milliseconds
+
+
+@message
+class Response:
+    """Server to client: the result, as of this zxid. Apache ZooKeeper 3.9, ReplyHeader."""
+
+    session: int
+    cxid: int
+    zxid: Zxid
+    result: Any
+
+
+@message
+class ConnectionLoss:
+    """Server to client: I have lost my leader, and do not know whether your request was carried out.
+
+    Apache ZooKeeper 3.9, KeeperException.ConnectionLossException.
+    """
+
+    session: int
+    cxid: int
+
+
 # -- requests of a learner's clients -----------------------------------------------------------------------------------
 
 
@@ -345,6 +403,12 @@ def _of_revalidate(revalidate: REVALIDATE) -> str:
     return f"REVALIDATE ({said})"
 
 
+def _of_response(response: Response) -> str:
+    if response.cxid == 0:  # the answer to a ConnectRequest
+        return tr("session open") if response.result else tr("session closed")
+    return message_text(response) if isinstance(response.result, int | str) else "Response"
+
+
 shown(Connect, on_arrow=lambda _: "Connect")
 shown(Connected, on_arrow=lambda _: "Connected")
 shown(FOLLOWERINFO, OBSERVERINFO, ACKEPOCH, SNAP, key_fields=("zxid",))
@@ -352,3 +416,8 @@ shown(REQUEST, key_fields=("request",), on_arrow=_of_request)
 shown(REVALIDATE, on_arrow=_of_revalidate)
 shown(PING, key_fields=(), heartbeat=True)
 shown(Tick, heartbeat=True)
+shown(WriteRequest, key_fields=("operation",), on_arrow=lambda request: message_text(request.operation))
+shown(ReadRequest, key_fields=("query",))
+shown(SyncRequest, ConnectionLoss, key_fields=())
+shown(ConnectRequest, on_arrow=lambda request: tr("session {session}", session=request.session))
+shown(Response, key_fields=("result",), on_arrow=_of_response)

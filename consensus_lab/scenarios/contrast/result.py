@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from consensus_lab.kernel import Address, Cost, Violation
-from consensus_lab.protocols.commitment import Abort, Commit
+from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.scenarios.contrast.players import Player, players
 from consensus_lab.scenarios.contrast.script import ContrastScript, Performance
 from consensus_lab.scenarios.costs import measure, with_the_start

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.sim import Deliver, Reset, Submit, World
 from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE

@@ -8,7 +8,7 @@ from typing import Any
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Grid, Names, tone_of
 from consensus_lab.protocols import paxos
-from consensus_lab.protocols.paxos import ledger
+from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.board import board
 from consensus_lab.sim import World
 from consensus_lab.site.dials import Control, Dial, Shown
@@ -53,7 +53,7 @@ def show(voters: str, asked: str) -> Shown:
 
 def sentence(world: World, p3: Any) -> str:
     """What p3 has heard, and whether its proposal is safe."""
-    value, chosen = p3.proposal.value, [vote.value for vote in ledger.chosen(world)]
+    value, chosen = p3.proposal.value, [vote.value for vote in invariants.chosen(world)]
     reporters = Names(me for me, vote in p3.promises.items() if vote and vote.value == value)
     if chosen and value not in chosen:
         return tr(

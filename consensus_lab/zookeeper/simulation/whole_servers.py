@@ -12,7 +12,7 @@ from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address, Cast, Context, Process, message, upon
 from consensus_lab.protocols.zab import cast
-from consensus_lab.protocols.zab.durability import delivered_is_kept
+from consensus_lab.protocols.zab.invariants import delivered_is_kept
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import REQUEST, ZERO, Snapshot, Txn, Zxid
 from consensus_lab.protocols.zab.peer import Peer

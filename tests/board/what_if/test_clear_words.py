@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab import protocols
-from consensus_lab.protocols.timer_words import timer_words
+from consensus_lab.board.deck import timer_words
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.saving import trace_text
 from tests.board.test_after_faults import all_said, badges, free, scenes

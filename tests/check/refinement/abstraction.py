@@ -14,7 +14,7 @@ from typing import Any
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.zab import messages as words
-from consensus_lab.protocols.zab.evidence import disk_of
+from consensus_lab.protocols.zab.invariants import disk_of
 from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.sim import World

@@ -6,8 +6,7 @@ from typing import Any
 from consensus_lab.kernel import Context, Process, upon
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols import atomic_commit
-from consensus_lab.protocols.copies.available import AvailableCopy
-from consensus_lab.protocols.copies.consistent import ConsistentCopy
+from consensus_lab.protocols.copies.copy import AvailableCopy, ConsistentCopy
 from consensus_lab.protocols.election.peer import Peer as Elector
 from consensus_lab.protocols.multi_paxos import messages as slots
 from consensus_lab.protocols.multi_paxos.server import Server

@@ -1,7 +1,7 @@
 """Classes that break the claims of the small protocols `clocks`, `transactions` and `voting`."""
 
 from consensus_lab.kernel import Context
-from consensus_lab.protocols.clocks.ordered import OrderedReplica
+from consensus_lab.protocols.clocks.replica import OrderedReplica
 from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.messages import Commit, Done
 from consensus_lab.protocols.transactions.store import Store

@@ -11,7 +11,7 @@ from consensus_lab.check.fuzz.stalls import repairs
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.protocols.multi_paxos import READS, cast
 from consensus_lab.protocols.multi_paxos.client import Client
-from consensus_lab.protocols.multi_paxos.ledger import servers
+from consensus_lab.protocols.multi_paxos.invariants import servers
 from consensus_lab.protocols.multi_paxos.messages import Add, Call, Get, Put
 from consensus_lab.sim import Recover, Submit, World, WorldStep
 from consensus_lab.sim.conditions import CALM

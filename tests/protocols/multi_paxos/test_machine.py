@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.protocols.multi_paxos.key_value import Store, execute
-from consensus_lab.protocols.multi_paxos.machine import StateMachine
+from consensus_lab.protocols.multi_paxos.log import StateMachine
 from consensus_lab.protocols.multi_paxos.messages import Add, Get, Put, Reply, Request
 from tests.protocols.multi_paxos.running import OPERATIONS
 

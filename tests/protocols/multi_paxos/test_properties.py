@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from consensus_lab.kernel import Cast
 from consensus_lab.protocols.multi_paxos import READS, cast
-from consensus_lab.protocols.multi_paxos.ledger import servers
+from consensus_lab.protocols.multi_paxos.invariants import servers
 from consensus_lab.sim import Crash, Recover, World
 from consensus_lab.sim.chance import Exponential
 from consensus_lab.sim.conditions import STORMY

@@ -4,7 +4,7 @@ import pytest
 
 from consensus_lab.kernel import CancelTimer, Decide, Recovered, Send, SetTimer, Start
 from consensus_lab.protocols.paxos import LEARNING, cast, decision_cost, server_cost
-from consensus_lab.protocols.paxos.costs import learning_messages
+from consensus_lab.protocols.paxos.cast import learning_messages
 from consensus_lab.protocols.paxos.learner import LEARN_WITHIN
 from consensus_lab.protocols.paxos.messages import Accepted, Ballot, Decided, Inquire, NothingLearned
 from consensus_lab.scenarios.costs import measure, messages_by_name

@@ -3,8 +3,6 @@
 import pytest
 
 from consensus_lab.kernel import CLIENT, CancelTimer, Context, Force, Send, SetTimer
-from consensus_lab.protocols.paxos.distinguished import DEFERENCE, DistinguishedProposer
-from consensus_lab.protocols.paxos.eager import EagerProposer
 from consensus_lab.protocols.paxos.messages import (
     Accept,
     Ballot,
@@ -19,6 +17,7 @@ from consensus_lab.protocols.paxos.messages import (
     State,
 )
 from consensus_lab.protocols.paxos.proposer import MOST_PATIENCE, PATIENCE, Proposer
+from consensus_lab.protocols.paxos.variants import DEFERENCE, DistinguishedProposer, EagerProposer
 from tests.protocols.paxos.casting import ACCEPTORS, BLUE, RED, proposer
 from tests.protocols.two_phase_commit.running import deaf, receive
 

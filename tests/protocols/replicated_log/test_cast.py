@@ -11,7 +11,7 @@ from consensus_lab.protocols.replicated_log import Compact, Deliver, Install, ca
 from consensus_lab.protocols.replicated_log.application import Restarted
 from consensus_lab.protocols.replicated_log.board import board
 from consensus_lab.protocols.replicated_log.client import ODD, Submitted
-from consensus_lab.protocols.replicated_log.deliveries import Deliveries
+from consensus_lab.protocols.replicated_log.invariants import Deliveries
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.targets import cast_of, scenario_of
 from consensus_lab.sim import Deliver as Arrival

@@ -12,7 +12,6 @@ from consensus_lab.protocols.three_phase_commit.coordinator import (
     VOTES_WITHIN,
     Coordinator,
 )
-from consensus_lab.protocols.three_phase_commit.course import CautiousCoordinator
 from consensus_lab.protocols.three_phase_commit.messages import (
     Abort,
     Ack,
@@ -32,6 +31,7 @@ from consensus_lab.protocols.three_phase_commit.messages import (
     VotesOverdue,
     Yes,
 )
+from consensus_lab.protocols.three_phase_commit.variants import CautiousCoordinator
 from tests.protocols.two_phase_commit.running import deaf, receive
 
 BOTH = frozenset({"p1", "p2"})

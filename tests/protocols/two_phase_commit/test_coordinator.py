@@ -23,8 +23,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     VotesOverdue,
     Yes,
 )
-from consensus_lab.protocols.two_phase_commit.presumed_abort import PresumedAbortCoordinator
-from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.variants import PresumedAbortCoordinator, PresumedCommitCoordinator
 from consensus_lab.sim import World
 from tests.protocols.two_phase_commit.running import after, deaf, receive
 

@@ -17,7 +17,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     Yes,
 )
 from consensus_lab.protocols.two_phase_commit.participant import Participant
-from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.variants import PresumedCommitCoordinator
 from consensus_lab.sim import Crash, Drop, Recover, World
 from consensus_lab.sim.chance import Uniform
 from consensus_lab.sim.conditions import STORMY

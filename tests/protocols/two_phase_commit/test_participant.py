@@ -22,8 +22,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     Yes,
 )
 from consensus_lab.protocols.two_phase_commit.participant import DECISION_WITHIN, REQUEST_WITHIN, Participant
-from consensus_lab.protocols.two_phase_commit.presumed_abort import PresumedAbortParticipant
-from consensus_lab.protocols.two_phase_commit.presumed_commit import PresumedCommitParticipant
+from consensus_lab.protocols.two_phase_commit.variants import PresumedAbortParticipant, PresumedCommitParticipant
 from consensus_lab.sim import World
 from tests.protocols.two_phase_commit.running import VARIANT_NAMES, after, deaf, receive
 

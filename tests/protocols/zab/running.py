@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from consensus_lab.check.fuzz.stalls import repairs
 from consensus_lab.kernel import Address, Cast, Context, Effect, Force, Send
 from consensus_lab.protocols.zab import cast
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import State, ZabState
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.sim import World, WorldStep

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from consensus_lab.protocols.zab import REQUESTS, cast, epoch_cost, has_elected, one_epoch, one_request, write_cost
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Increment, WriteRequest, ZabState
 from consensus_lab.scenarios.costs import measure, measure_since, settled
 from consensus_lab.sim import Submit, World, WorldStep

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from consensus_lab.kernel import Cast
 from consensus_lab.protocols.zab import cast
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Increment, Response, Txn, WriteRequest
 from consensus_lab.sim import Crash, Deliver, Fire, Submit, World
 from consensus_lab.sim.chance import Uniform

@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.protocols.commitment import Abort, Commit
+from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.scenarios.contrast import PLAYERS, Player, Result, load_contrast, perform, rows, shipped
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput

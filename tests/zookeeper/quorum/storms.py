@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import pairwise
 from random import Random
 
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Txn, ZabState
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.chance import Uniform

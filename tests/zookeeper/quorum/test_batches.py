@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from consensus_lab.kernel import Append, Cast, Context, Decide, Effect, Force, Send
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.application import Counter, Total
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import (
     ACK,
     COMMIT,

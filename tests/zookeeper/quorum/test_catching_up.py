@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.kernel import Effect
 from consensus_lab.protocols.election.messages import UNTRUSTED
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.batches import Acks, Prepared
 from consensus_lab.zookeeper.quorum.observer_master import OfObserver

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from consensus_lab.kernel import Start
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Notification, State, Vote, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Proposed

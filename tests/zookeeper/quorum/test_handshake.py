@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.kernel import Context, Effect, Note, SetTimer
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Notification, State, Txn, Vote, Zxid
 from consensus_lab.sim import World
 from consensus_lab.zookeeper.core.txns import HEADER

@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.kernel import Context, Start
 from consensus_lab.protocols.election.messages import UNTRUSTED
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import Notification, State, Vote, ZabState, Zxid
 from consensus_lab.sim import Crash, Recover, World
 from consensus_lab.sim.conditions import CALM

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Seeded, steps_of

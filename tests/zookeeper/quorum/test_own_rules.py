@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.kernel import Context, Send, upon
-from consensus_lab.protocols.zab.evidence import peers
+from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import PROPOSAL, REQUEST, State, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.sim import World

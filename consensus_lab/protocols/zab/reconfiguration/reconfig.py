@@ -20,6 +20,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.kernel.quorum import Joint, Quorum
+from consensus_lab.protocols.zab.application import Counter, Increment, Total
 from consensus_lab.protocols.zab.learner import LEARNING
 from consensus_lab.protocols.zab.messages import (
     COMMIT,
@@ -46,7 +47,9 @@ from consensus_lab.protocols.zab.reconfiguration.configuration import (
     RECONFIG_PACKETS,
     Activated,
     Configuration,
+    Members,
     Proposed,
+    Reconfig,
 )
 
 
@@ -332,3 +335,34 @@ class ReconfigPeer(Peer):
         self.use(heard.configuration, self.proposed_after(heard.configuration))
         self.stop_finalizing(ctx)
         self.look_for_leader(ctx)
+
+
+# -- a simulated ensemble with these rules, and a counter as its state -------------------------------------------------
+
+
+@dataclass
+class CounterAndMembers(Counter):
+    """A counter, in an ensemble that clients can change. Apache ZooKeeper 3.9, PrepRequestProcessor."""
+
+    def prepare(self, session: int, operation: Increment | Reconfig) -> Any:
+        if isinstance(operation, Reconfig):
+            return Members(operation.voters, operation.observers)
+        return super().prepare(session, operation)
+
+    def apply(self, session: int, body: Total | Members) -> Any:
+        return body if isinstance(body, Members) else super().apply(session, body)
+
+
+@dataclass
+class ChangingPeer(ReconfigPeer):
+    """A server of such an ensemble. Apache ZooKeeper 3.9, QuorumPeer."""
+
+    def configuration_in(self, txn: Txn) -> Configuration | None:
+        return txn.body.as_of(txn.zxid) if isinstance(txn.body, Members) else None
+
+    def propose(self, session: int, cxid: int, operation: Any, ctx: Context) -> None:
+        """Propose a request. From its proposal on, a configuration needs the quorums of both."""
+        if isinstance(operation, Reconfig):
+            zxid = Zxid(self.last_proposed.epoch, self.last_proposed.counter + 1)
+            self.see(Members(operation.voters, operation.observers).as_of(zxid), ctx)
+        super().propose(session, cxid, operation, ctx)

@@ -7,7 +7,8 @@ from dataclasses import replace
 from consensus_lab.board.deck import deck_of
 from consensus_lab.kernel import Cast
 from consensus_lab.language.sentences import tr
-from consensus_lab.protocols.commitment import Commit, agreement
+from consensus_lab.protocols.two_phase_commit.invariants import agreement
+from consensus_lab.protocols.two_phase_commit.messages import Commit
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.site.dials import Shown

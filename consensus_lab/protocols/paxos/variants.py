@@ -1,8 +1,10 @@
-"""The distinguished proposer: only one proposer proposes, and the others take over if they hear nothing from it.
+"""Two other ways to retry, from Lamport, Paxos Made Simple (2001), section 2.4.
 
-Lamport, Paxos Made Simple (2001), section 2.4: progress needs a single proposer, and electing one needs "either
-randomness or real time". Here it needs both, because a timeout is drawn from a range. Two distinguished proposers at
-the same time do no harm.
+An eager proposer tries a higher ballot as soon as it is refused. Two of them can refuse each other's ballots for ever.
+
+So progress needs a single, distinguished proposer. The others take over if they hear nothing from it. Electing one
+needs "either randomness or real time", and here it needs both, because a timeout is drawn from a range. Two
+distinguished proposers at the same time do no harm.
 """
 
 from __future__ import annotations
@@ -10,10 +12,28 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, upon
-from consensus_lab.protocols.paxos.messages import Overdue, Propose, State
-from consensus_lab.protocols.paxos.proposer import Proposer
+from consensus_lab.protocols.paxos.messages import Nack, Overdue, Propose, State
+from consensus_lab.protocols.paxos.proposer import PATIENCE, Proposer
 
 DEFERENCE = (2.0, 4.0)  # seconds that the distinguished proposer has to finish
+
+
+@dataclass(kw_only=True)
+class EagerProposer(Proposer):
+    """A proposer that does not wait before it tries again. It is as safe as any other, but may never succeed.
+
+    Lamport, Paxos Made Simple (2001), section 2.4.
+    """
+
+    def heed(self, nack: Nack, ctx: Context) -> None:
+        """Answer a Nack for the present ballot with a higher ballot."""
+        super().heed(nack, ctx)
+        if nack.ballot == self.ballot:
+            self.prepare(ctx)
+
+    def patience(self) -> tuple[float, float]:
+        """Wait for a fixed time, which does not grow."""
+        return PATIENCE, PATIENCE
 
 
 @dataclass(kw_only=True)

@@ -1,16 +1,17 @@
-"""Paxos Commit: participants send their votes to several coordinators, so a crash of one blocks nobody.
+"""Three variants of two-phase commit: presumed abort, presumed commit and Paxos Commit.
 
-Gray and Lamport, Consensus on Transaction Commit (2006), section 4. One instance of Paxos agrees on the vote of each
-participant. In ballot 0 a participant proposes its own vote and needs no phase 1. A later ballot is for all instances
-at once, and counts a missing vote as no. With a single coordinator this is two-phase commit.
+The first two save forced writes and acknowledgements. They are from Mohan, Lindsay and Obermarck, Transaction
+Management in the R* Distributed Database Management System (1986), sections 3 and 4. The third survives the crash of a
+coordinator.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from typing import Any
 
-from consensus_lab.kernel import Address, Context, upon
+from consensus_lab.kernel import Address, Context, Recovered, upon
 from consensus_lab.kernel.display import Awaited
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.paxos.acceptor import Acceptor
@@ -19,6 +20,7 @@ from consensus_lab.protocols.two_phase_commit.coordinator import VOTES_WITHIN, C
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
     Begin,
+    Collecting,
     Commit,
     DecisionRequest,
     No,
@@ -28,6 +30,99 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     Yes,
 )
 from consensus_lab.protocols.two_phase_commit.participant import Participant
+
+# -- presumed abort ----------------------------------------------------------------------------------------------------
+# A transaction that the coordinator has forgotten has aborted. So an abort needs no forced write and no
+# acknowledgement.
+
+
+@dataclass
+class PresumedAbortCoordinator(Coordinator):
+    """Forgets an abort as soon as it is sent. Mohan et al. (1986), section 3, the Presumed Abort protocol."""
+
+    forces = (Commit,)
+    awaits_acks = (Commit,)
+
+    @upon(DecisionRequest, when=State.INIT)
+    def presume(self, request: DecisionRequest, ctx: Context) -> None:
+        """Answer that a forgotten transaction has aborted."""
+        ctx.reply(self.presumes(request.tx))
+
+
+@dataclass
+class PresumedAbortParticipant(Participant):
+    """Does not force an abort. If a crash loses it, the participant asks, and the coordinator presumes an abort.
+
+    Mohan et al. (1986), section 3.
+    """
+
+    forces = (Commit,)
+    acknowledges = (Commit,)
+
+
+# -- presumed commit ---------------------------------------------------------------------------------------------------
+# A transaction that the coordinator has forgotten has committed. So each participant saves a forced write when the
+# transaction commits, which is the common case. In return, the coordinator must force a record before it asks for
+# votes; without it, a transaction that was never decided would count as committed after a crash. The costs are from
+# Lampson and Lomet, A New Presumed Commit Optimization for Two Phase Commit (1993).
+
+
+@dataclass
+class PresumedCommitCoordinator(Coordinator):
+    """Writes down which transaction it asks about, and forgets a commit once it is on disk.
+
+    Mohan et al. (1986), section 4.
+    """
+
+    forces = (Commit,)
+    awaits_acks = (Abort,)
+    presumes = Commit
+
+    tx: str = ""
+
+    @upon(Begin, when=State.INIT)
+    def request_votes(self, begin: Begin, ctx: Context) -> None:
+        """Force a record first, so that this transaction is not presumed committed after a crash."""
+        ctx.force(Collecting(begin.tx))
+        super().request_votes(begin, ctx)
+
+    @upon(Recovered, when=State.WAIT)
+    def abort_undecided(self, recovered: Recovered, ctx: Context) -> None:
+        """Abort after a crash if the votes were not complete."""
+        self.conclude(Abort(self.tx), ctx)
+
+    @upon(DecisionRequest, when=State.INIT)
+    def presume(self, request: DecisionRequest, ctx: Context) -> None:
+        """Answer that a forgotten transaction has committed.
+
+        An abort is not forgotten before all have acknowledged it.
+        """
+        ctx.reply(self.presumes(request.tx))
+
+    def restore(self, record: Any) -> None:
+        match record:
+            case Collecting(tx):
+                self.state, self.tx = State.WAIT, tx
+            case Commit():
+                self.state, self.verdict = State.INIT, None  # forgotten: a commit is presumed
+            case _:
+                super().restore(record)
+
+
+@dataclass
+class PresumedCommitParticipant(Participant):
+    """Does not force or acknowledge a commit. Mohan et al. (1986), section 4."""
+
+    forces = (Abort,)
+    acknowledges = (Abort,)
+
+
+# -- Paxos Commit ------------------------------------------------------------------------------------------------------
+# Participants send their votes to several coordinators, so a crash of one blocks nobody.
+#
+# Gray and Lamport, Consensus on Transaction Commit (2006), section 4. One instance of Paxos agrees on the vote of each
+# participant. In ballot 0 a participant proposes its own vote and needs no phase 1. A later ballot is for all instances
+# at once, and counts a missing vote as no. With a single coordinator this is two-phase commit.
 
 
 @dataclass(kw_only=True)
