@@ -394,3 +394,10 @@ def test_the_coverage_of_a_lessons_tests_is_shown_on_request(tmp_path: Path):
     assert "  count_vote: nothing to be seen" in "\n".join(report.coverage)
     assert report.coverage[-1].startswith("faults:   ")
     assert grade(book, briefly=True).coverage == ()
+
+
+@pytest.mark.parametrize("handler", ["except Exception", "except"])
+def test_a_loop_with_a_broad_handler_does_not_outlast_the_time_limit(tiny: Lesson, handler: str):
+    stubborn = f"def spin():\n    while True: pass\nwhile True:\n    try: spin()\n    {handler}: pass"
+    report = graded(tiny, "return n", before=stubborn)
+    assert "submission.py, line 2: TimeLimit: it ran for 2 seconds" in report.errors[0]
