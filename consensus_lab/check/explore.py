@@ -255,7 +255,7 @@ class Exploration:
         timed = replace(self, budget=self.budget.started())
         token = watching.set(shared := SharedChanges(self.cast))
         try:
-            verdict = judged(claim, self.bound, partial(timed._keeping, tell))
+            verdict = judged(claim, self.bound, partial(timed._tracking, tell))
         finally:
             watching.reset(token)
         if not shared.found or verdict.story or verdict.stopped:
@@ -263,12 +263,12 @@ class Exploration:
         left_out = Unjudged("every claim", shared.found)
         return Verdict(Ruling.NOT_JUDGED, claim, self.bound, Progress(), unjudged=(left_out,))
 
-    def _keeping(self, tell: Tell, claim: Claim | Eventually, aspects: Aspects) -> Verdict:
+    def _tracking(self, tell: Tell, claim: Claim | Eventually, aspects: Aspects) -> Verdict:
         stages = tuple(replace(stage, bound=delivering_all(stage.bound, aspects)) for stage in self.stages)
-        keeping = replace(self, bound=delivering_all(self.bound, aspects), stages=stages)
+        tracking = replace(self, bound=delivering_all(self.bound, aspects), stages=stages)
         if isinstance(claim, Eventually):
-            return keeping._search_runs(claim, aspects, tell)
-        return keeping._search(claim, aspects, tell)
+            return tracking._search_runs(claim, aspects, tell)
+        return tracking._search(claim, aspects, tell)
 
     def _search(self, claim: Claim, aspects: Aspects, tell: Tell) -> Verdict:
         settle = partial(Verdict, claim=claim, bound=self.bound, prune=self.prune, besides=self._besides)

@@ -100,31 +100,22 @@ class ObservedNode:
         self.snapshot: Snapshot | None = None  # only if steps change this object; then it keeps no `observations`
 
 
-class Numbered(Protocol):
-    """A sequence with a number that is the same for equal ones."""
+class Items(NamedTuple):
+    """Records or decisions, with a number that is the same for equal ones."""
 
-    @property
-    def items(self) -> Sequence[Any]: ...
+    number: int
+    items: Sequence[Any]
 
-    @property
-    def number(self) -> int: ...
+
+Numbered = InternedSequence | Items
 
 
 class ObservedRun(Protocol):
     """Everything that claims can read."""
 
-    @property
-    def cast(self) -> Cast: ...
-
-    @property
-    def states(self) -> dict[Address, Any]:
-        """An `ObservedNode` for each address."""
-        ...
-
-    @property
-    def journals(self) -> dict[Address, Any]:
-        """A `Numbered` for each address."""
-        ...
+    cast: Cast
+    states: dict[Address, Any]  # an `ObservedNode` for each
+    journals: dict[Address, Any]  # a `Numbered` for each
 
     @property
     def decisions(self) -> Numbered: ...
@@ -722,8 +713,6 @@ class RecordedView:
 # The fuzzer notes which fields of a process a claim reads, by showing it a recording subclass. A claim that may compare
 # `type(process)` sees the real process, and counts as one that reads all fields. A search must prove claims, so there
 # every claim does: see `engine.observed_state`.
-
-__all__ = ["InvariantIndex", "InvariantMonitor", "InvariantViolated", "NewRead"]
 
 
 class NewRead(BaseException):

@@ -511,7 +511,7 @@ class LoopStory(Story):
 def tell_run(cast: Cast, claim: Eventually, bad_run: BadRun, bound: Bound, *, native: bool) -> Story:
     """Play a run that never reaches the goal. Raises Disagreement if a World does not show the same."""
     if bound.network == "set":
-        bad_run = replace(bad_run, steps=_kept(bad_run.steps), loop=_kept(bad_run.loop))
+        bad_run = replace(bad_run, steps=_on_a_bag(bad_run.steps), loop=_on_a_bag(bad_run.loop))
     try:
         way, high = _play(cast, World.of(cast), bad_run.steps, 0)
         laps, _ = _play(cast, way[-1].world if way else World.of(cast), bad_run.loop * LAPS, high)
@@ -532,7 +532,7 @@ def tell_run(cast: Cast, claim: Eventually, bad_run: BadRun, bound: Bound, *, na
     return LoopStory(cast, shown, ending, native, before=len(way), around=len(bad_run.loop), higher=higher)
 
 
-def _kept(run: Iterable[TakenStep]) -> tuple[TakenStep, ...]:
+def _on_a_bag(run: Iterable[TakenStep]) -> tuple[TakenStep, ...]:
     """A run on a set network as one on a bag network: a message stays in flight when it arrives."""
     whole: list[TakenStep] = []
     for taken in run:

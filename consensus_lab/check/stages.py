@@ -97,16 +97,16 @@ class StageFailed(Exception):
         self.search = search
 
 
-class GoalCollector:
+class GoalCollector(StateEvaluator):
     """Checks the states of a stage: collects those in which the goal holds, and does not search on from there."""
 
-    def __init__(self, judge: StateEvaluator) -> None:
-        self._judge = judge
+    def __init__(self, space: Space, goal: Predicate, aspects: Aspects) -> None:
+        super().__init__(space, Sometimes(goal), aspects)
         self.gathered: dict[int, None] = {}
 
     def first_decisive(self, states: Sequence[int]) -> None:
         """None: no state settles anything before the last stage."""
-        self.gathered |= dict.fromkeys(filter(self._judge.decides, states))
+        self.gathered |= dict.fromkeys(filter(self.decides, states))
 
     def expandable(self, states: list[int]) -> list[int]:
         """The states in which the goal does not hold."""
@@ -133,7 +133,7 @@ class EarlierStages:
         roots = [self._beginning.state(space)]
         space.past = self._beginning.past
         for stage, after in zip(stages, afters, strict=True):
-            gathering = GoalCollector(StateEvaluator(space, Sometimes(stage.goal), self._aspects))
+            gathering = GoalCollector(space, stage.goal, self._aspects)
             search = run_to_its_end(Search(space, gathering, self._budget, self._tell, roots))
             if search.found or search.stopped or not gathering.gathered:
                 raise StageFailed(stage, search)

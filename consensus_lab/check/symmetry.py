@@ -410,7 +410,6 @@ class OrbitSearch(Search):
     def __init__(self, orbits: Orbits, judge: StateEvaluator, budget: Budget, tell: Tell) -> None:
         super().__init__(orbits.space, judge, budget, tell)
         self.orbits = orbits
-        self._judge = judge
         self._shown: set[int] = set()  # the visible parts of the states in which claims were checked
         self._likeness = SymmetryCheck(orbits)
         self._renamings = [orbits.renaming(order) for order in orbits.orders(MOST_SHOWN)]
@@ -465,9 +464,9 @@ class OrbitSearch(Search):
 
     def _not_shown(self, states: list[int]) -> list[int]:
         """Without the states that look like earlier ones to the claim, unless the claim is about quiescent states."""
-        if self._judge.claim.when_quiescent:
+        if self.judge.claim.when_quiescent:
             return states
-        fresh = {visible: state for state in states if (visible := self._judge.visible(state)) not in self._shown}
+        fresh = {visible: state for state in states if (visible := self.judge.visible(state)) not in self._shown}
         self._shown |= fresh.keys()
         return list(fresh.values())
 

@@ -12,13 +12,21 @@ from consensus_lab.check.engine.freeze import freeze_message, freeze_process
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.engine.state_view import LOCAL_MASK, Sees, StateView, StateViewer
-from consensus_lab.check.incremental import InvariantIndex, InvariantMonitor, NewRead, NodeRead, ObservedNode, Question
+from consensus_lab.check.incremental import (
+    InvariantIndex,
+    InvariantMonitor,
+    Items,
+    NewRead,
+    NodeRead,
+    ObservedNode,
+    Question,
+)
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, View, Violation
 from consensus_lab.kernel.invariant import Commute
 
 
 class StateEvaluator:
-    """Checks one claim. Raises AspectNotKept if the claim reads something that the search does not keep."""
+    """Checks one claim. Raises AspectNotKept if the claim reads something that the search does not track."""
 
     def __init__(
         self,
@@ -220,13 +228,6 @@ class StateMonitor(InvariantMonitor):
         return -(self.key & self.index.questions[place].mask) if answer.may_change else answer.number
 
 
-class Items(NamedTuple):
-    """Records or decisions, with a number that is the same for equal ones."""
-
-    number: int
-    items: Sequence[Any]
-
-
 class ObservedState:
     """The view that claims have of one state of a search. `move_to` changes it to another state."""
 
@@ -332,10 +333,10 @@ class ObservedState:
         order = self._viewer.space.decision_order
         decided = order.field.read(self._visible) if order else tuple(self._decided.values())
         decisions = self._numbers.setdefault(("decisions", decided), len(self._numbers) + 1)
-        kept = self._viewer.aspects
-        at_rest = self.at_rest if "at_rest" in kept else False
-        faults = self.faults if "faults" in kept else 0
-        return decisions, at_rest, faults, not faults, self.view.counted_timeouts if "timeouts" in kept else 0
+        tracked = self._viewer.aspects
+        at_rest = self.at_rest if "at_rest" in tracked else False
+        faults = self.faults if "faults" in tracked else 0
+        return decisions, at_rest, faults, not faults, self.view.counted_timeouts if "timeouts" in tracked else 0
 
     @property
     def decisions(self) -> Items:

@@ -37,13 +37,13 @@ def freeze_process(process: Process, *, is_settled: bool = False) -> Hashable:
     for place, plain in enumerate(kinds):
         if plain not in PLAIN:
             value = values[place]
-            kept = _kept.get(id(value))
-            if kept is None:
+            cached = _cache.get(id(value))
+            if cached is None:
                 values[place] = frozen = _freeze_field(kind, names[place], value)
                 if is_settled:
-                    _kept[id(value)] = (value, frozen)
+                    _cache[id(value)] = (value, frozen)
             else:
-                values[place] = kept[1]
+                values[place] = cached[1]
     return kind, names, kinds, tuple(values)
 
 
@@ -74,11 +74,11 @@ def freeze_message(message: Any) -> Hashable:
 
 
 def freeze_effect(effect: Effect) -> Hashable:
-    """A message or a decision that waits for the disk. The same object waits in many states, so its value is kept."""
-    kept = _kept.get(id(effect))
-    if kept is None:
-        kept = _kept[id(effect)] = (effect, _freeze_effect(effect))
-    return kept[1]
+    """A message or a decision that waits for the disk. The same object waits in many states, so its value is cached."""
+    cached = _cache.get(id(effect))
+    if cached is None:
+        cached = _cache[id(effect)] = (effect, _freeze_effect(effect))
+    return cached[1]
 
 
 def _freeze_effect(effect: Effect) -> Hashable:
@@ -103,14 +103,14 @@ def freeze(value: Any) -> Hashable:
     kind = type(value)
     if kind in PLAIN:
         return kind, value
-    kept = _kept.get(id(value))
-    if kept is not None:
-        return kept[1]
+    cached = _cache.get(id(value))
+    if cached is not None:
+        return cached[1]
     frozen = _freeze(kind, value)
     if kind not in CHANGING and is_hashed_by_value(value):
-        if len(_kept) >= MOST_KEPT:
-            _kept.clear()
-        _kept[id(value)] = (value, frozen)  # keeps the object alive, so that no other gets its id
+        if len(_cache) >= MOST_CACHED:
+            _cache.clear()
+        _cache[id(value)] = (value, frozen)  # keeps the object alive, so that no other gets its id
     return frozen
 
 
@@ -118,8 +118,8 @@ PLAIN = UNCHANGING - {frozenset}
 CHANGING = frozenset({list, set, dict, bytearray})
 MOST_ELEMENTS = 1_000_000
 """A larger container is refused. A field that doubles at each step would soon take minutes, and fill the memory."""
-MOST_KEPT = 1 << 16
-_kept: dict[int, tuple[Any, Hashable]] = {}
+MOST_CACHED = 1 << 16
+_cache: dict[int, tuple[Any, Hashable]] = {}
 """Frozen values by the identity of the object, not by its value: equal objects can have different types. Most states
 share their messages and records, so this saves most of the work.
 """

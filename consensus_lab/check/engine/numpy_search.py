@@ -616,7 +616,6 @@ class LevelSearch(LimitedSearch):
 
     @property
     def progress(self) -> Progress:
-        """How far it has come."""
         found = sum(level.size for level in self._next)
         depth, frontier = max(len(self._links) + bool(found), 1), self._unexpanded + found
         progress = self._progress(self._distinct, self._generated, depth, frontier, self._left_out)

@@ -121,14 +121,12 @@ class ReducedSearch(Search):
     def __init__(self, futures: Futures, space: Space, judge: StateEvaluator, budget: Budget, tell: Tell) -> None:
         super().__init__(space, judge, budget, tell)
         self._futures = futures
-        self._judge = judge
-        self._kept = set(self._seen)  # the states without ignored messages
+        self._reduced = set(self._seen)  # the states without ignored messages
         self._alive_masks = [CachedByPart(partial(self._alive, node)) for node in range(len(space.masks))]
 
     @property
     def progress(self) -> Progress:
-        """How far it has come."""
-        return replace(super().progress, distinct=len(self._kept) - self._left_out)
+        return replace(super().progress, distinct=len(self._reduced) - self._left_out)
 
     def _alive(self, node: int, seen: int) -> int:
         """The messages in flight to this node that it may still handle, and everything else, as a mask."""
@@ -143,16 +141,16 @@ class ReducedSearch(Search):
             alive = state
             for mask, known in living:
                 alive &= known[state & mask]
-            if alive not in self._kept:
-                self._kept.add(alive)
+            if alive not in self._reduced:
+                self._reduced.add(alive)
                 fresh.append(alive)
         return fresh
 
     def _is_settled(self, states: list[int]) -> bool:
         """Whether one of these states settles the claim, with or without ignored messages in flight."""
         first_decisive = self.judge.first_decisive(states)
-        if first_decisive is None and self._judge.shows_rest:
-            unrest = (state for state in states if self._judge.settles(self._judge.visible(state) & ~RESTING))
+        if first_decisive is None and self.judge.shows_rest:
+            unrest = (state for state in states if self.judge.settles(self.judge.visible(state) & ~RESTING))
             first_decisive = next(unrest, None)
         self.found = None if first_decisive is None else Found(first_decisive, ())
         return first_decisive is not None

@@ -17,10 +17,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import reduce
 from operator import or_
-from typing import Any, Protocol
+from typing import Any
 
 from consensus_lab.check.engine.bounds import Budget, held
 from consensus_lab.check.engine.cached_moves import Groups, possible
+from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.state_space import Space
@@ -108,18 +109,6 @@ class LimitedSearch(ABC):
         return next_chunk(usual, expanded, self.budget.clock() - begun)
 
 
-class StateChecker(Protocol):
-    """Checks states as they are found."""
-
-    def first_decisive(self, states: Sequence[int]) -> int | None:
-        """The first of these states that settles the claim."""
-        ...
-
-    def expandable(self, states: list[int]) -> list[int]:
-        """The states from which the search must go on."""
-        ...
-
-
 @dataclass(frozen=True)
 class Found:
     """A state that settles the claim, or a rule that raised, with the choices that lead there."""
@@ -184,7 +173,7 @@ class Search(LimitedSearch):
     """
 
     def __init__(
-        self, space: Space, judge: StateChecker, budget: Budget, tell: Tell = None, roots: Sequence[int] | None = None
+        self, space: Space, judge: StateEvaluator, budget: Budget, tell: Tell = None, roots: Sequence[int] | None = None
     ) -> None:
         super().__init__(budget, tell)
         self.space = space
@@ -200,7 +189,6 @@ class Search(LimitedSearch):
 
     @property
     def progress(self) -> Progress:
-        """How far it has come."""
         depth, frontier = len(self._levels) - (not self._levels[-1]), self._unexpanded + len(self._levels[-1])
         return self._progress(len(self._seen) - self._left_out, self._generated, depth, frontier, self._left_out)
 
@@ -353,7 +341,7 @@ class DepthFirst:
     """Depth-first search, as in DSLabs and SPIN."""
 
     def search(
-        self, space: Space, judge: StateChecker, budget: Budget, tell: Tell, roots: Sequence[int] | None
+        self, space: Space, judge: StateEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None
     ) -> PathSearch:
         return DepthFirstSearch(space, judge, budget, tell, roots)
 
@@ -369,7 +357,7 @@ class RandomWalks:
     count: int = 1_000
 
     def search(
-        self, space: Space, judge: StateChecker, budget: Budget, tell: Tell, roots: Sequence[int] | None
+        self, space: Space, judge: StateEvaluator, budget: Budget, tell: Tell, roots: Sequence[int] | None
     ) -> PathSearch:
         """All walks as one search."""
         return RandomWalkSearch(self, space, judge, budget, tell, roots)

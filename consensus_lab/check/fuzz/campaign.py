@@ -23,7 +23,7 @@ from consensus_lab.check.fuzz.faults import start_faults
 from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine, NodesInPlace
 from consensus_lab.check.fuzz.phases import Costs, Phases
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
-from consensus_lab.check.fuzz.simulation import Ending, Run, run_on_links_of
+from consensus_lab.check.fuzz.simulation import Run, run_on_links_of
 from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Cast
 from consensus_lab.sim import Pick
@@ -56,19 +56,19 @@ class Statistics:
     forced: int = 0  # records
     virtual_time: int = 0  # microseconds
 
-    def add(self, profile: FaultProfile, ending: Ending) -> None:
+    def add(self, profile: FaultProfile, run: Run) -> None:
         """Count one more run."""
         self.runs += 1
-        self.events += ending.events
-        self.decisions += ending.decisions
-        self.deciding += ending.decisions > 0
-        self.timeouts += ending.timeouts
-        self.messages += ending.messages
-        self.forced += ending.forced
-        self.virtual_time += ending.virtual_time
+        self.events += run.events
+        self.decisions += len(run.chronicle)
+        self.deciding += bool(run.chronicle)
+        self.timeouts += run.timeouts
+        self.messages += run.messages
+        self.forced += run.forced
+        self.virtual_time += run.now
         for kind in profile.kinds:
             self.drawn[kind] += 1
-        for kind, times in ending.struck.items():
+        for kind, times in run.struck.items():
             self.struck[kind] += times
 
     def include(self, other: Statistics) -> None:
@@ -165,7 +165,7 @@ class Campaign:
             if number % BATCH == 0:
                 self._collect_garbage()
             try:
-                self.statistics.add(*self._play(seed))
+                self._count(seed)
             except (InvariantViolated, RuleRaised) as error:
                 self.statistics.seconds = time.monotonic() - begun
                 if isinstance(error, RuleRaised) and is_interrupt(error.failure):
@@ -197,7 +197,7 @@ class Campaign:
             raise NotDeterministic(f"seed {seed} failed, but not when it was repeated: {error}. {ADVICE}")
         self._must_copy = True
         self._begin_with(CachedNodes(self.cast))
-        self.statistics.add(*self._play(seed))
+        self._count(seed)
         return None
 
     def _learn_reads(self) -> None:
@@ -222,11 +222,13 @@ class Campaign:
             return Failure(seed, profile, error, tuple(trail or ()))
         return None
 
-    def _play(self, seed: int) -> tuple[FaultProfile, Ending]:
+    def _count(self, seed: int) -> None:
+        """Play a seed, and add it to the statistics unless it raises."""
         profile, play_it = self._drawn(seed)
-        return profile, play_it(self._begin(seed, profile))
+        play_it(run := self._begin(seed, profile))
+        self.statistics.add(profile, run)
 
-    def _drawn(self, seed: int) -> tuple[FaultProfile, Callable[[Run], Ending]]:
+    def _drawn(self, seed: int) -> tuple[FaultProfile, Callable[[Run], None]]:
         """The faults of a seed, and the function that plays its run."""
         schedule = self.schedule
         if schedule is None:
@@ -257,7 +259,7 @@ def needs_phases(cast: Cast, menu: Sequence[str]) -> bool:
     return cast.service is not None or not MENU.keys() >= set(menu)
 
 
-def _plain(run: Run) -> Ending:
+def _plain(run: Run) -> None:
     """Play a run that has no phases: faults, and then the repair of all of them."""
     start_faults(run)
-    return run.play()
+    run.play()

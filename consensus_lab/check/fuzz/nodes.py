@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, fields, is_dataclass
 from functools import cache, lru_cache
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_pending, freeze_process
 from consensus_lab.check.engine.local_states import LocalStates, NotDeterministic, Packet, Repeater, RuleRaised, ignores
@@ -50,15 +50,6 @@ from consensus_lab.sim.machine import Armed, Disk, Machine, booted, microseconds
 # The events of a seeded run, as plain data: one object for each distinct event, so that it can be a dictionary key.
 #
 # Each event knows the `Choice` of a `World` that means the same, which is how a run is written down and repeated.
-
-
-class Event(Protocol):
-    """Something that happens to one node."""
-
-    @property
-    def choice(self) -> Choice:
-        """The same event as a choice of a `World`."""
-        ...
 
 
 class Delivery:
@@ -118,6 +109,10 @@ class Restart:
     """A node starts again and reads its journal."""
 
     choice: Recover
+
+
+Event = Delivery | Timeout | DiskSync | NodeCrash | Restart
+"""Something that happens to one node."""
 
 
 @cache
@@ -290,7 +285,6 @@ class NodeEngine:
             return self._step(before, node, timers, node.durable(len(records)), records)
         if isinstance(event, Timeout):
             return self._step(before, node, timers - {event}, self._handle(node, event.node, event.timer, event))
-        assert isinstance(event, Delivery), "no other event is left"
         return self._step(before, node, timers, self._handle(node, event.sender, event.message, event))
 
     def _item(self, item: Any, content: Any, by: Address = "") -> Item:

@@ -21,7 +21,7 @@ from consensus_lab.check.fuzz.faults import shuffled, start_faults
 from consensus_lab.check.fuzz.nodes import Event, Step
 from consensus_lab.check.fuzz.plots import Directed, Director, Plotter
 from consensus_lab.check.fuzz.schedules import Plan, Schedule
-from consensus_lab.check.fuzz.simulation import Ending, Run
+from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Process, View, Violation
 from consensus_lab.kernel.client import Call, verb_and_arguments
@@ -87,7 +87,7 @@ class Phases:
         self._waited: tuple[object, Sequence[Waiting]] = None, ()  # the last answer of the service, and to what
         self._sent: Counter[str] = Counter()
 
-    def play(self) -> Ending:
+    def play(self) -> None:
         """Raises Stalled, another ClaimFailed, or RuleRaised."""
         try:
             self._with_faults()
@@ -95,7 +95,7 @@ class Phases:
             self._await_progress()
             if sum(self._request() for _ in range(LAST_REQUESTS)):
                 self._await_progress()
-            return self.run.ending()
+            self.run.claims.check_postponed()
         finally:
             self.run.close()
 
@@ -118,7 +118,7 @@ class Phases:
                 self._sent, end = Counter(), run.now + IDLE
                 run.play_until(end, run.events + self.schedule.most_events)
                 run.now = end
-            run.ending()
+            run.claims.check_postponed()
             return Costs(served, sent.total(), forced, seconds, self._sent.total(), dict(sent.most_common()))
         finally:
             run.close()

@@ -19,7 +19,7 @@ from abc import abstractmethod
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Sequence
 from heapq import heappop, heappush
-from typing import Any, NamedTuple
+from typing import Any
 
 from consensus_lab.check.fuzz.fault_profile import CALM, QUANTILE_SHIFT, Durations, FaultProfile
 from consensus_lab.check.fuzz.nodes import (
@@ -47,18 +47,6 @@ MOST_EVENTS_TO_CONVERGE = 4_000
 
 Action = Callable[[Any, Any], None]
 """The function for an event that is due. It gets the run and one argument."""
-
-
-class Ending(NamedTuple):
-    """The statistics of a run without a violation."""
-
-    events: int
-    struck: Counter[str]  # how often each kind of fault happened
-    decisions: int
-    timeouts: int
-    messages: int = 0  # that nodes have sent to each other
-    forced: int = 0
-    virtual_time: int = 0
 
 
 class Run:
@@ -92,7 +80,7 @@ class Run:
         self.kept_down: Collection[Address] = ()  # nodes that do not restart any more
         self.last_lost: Delivery | None = None
         self._is_lazy: set[Address] = set()  # nodes whose disk takes its time, because nothing waits for it
-        self.struck: Counter[str] = Counter()
+        self.struck: Counter[str] = Counter()  # how often each kind of fault happened
         self.pending = 0  # messages in flight, requests not submitted yet, and disks with records to write
         self.absent: set[Address] = set()  # nodes that are down or paused
         self.cuts: set[Link] = set()
@@ -208,7 +196,7 @@ class Run:
         for state in self.states.values():
             state.observations.clear()
 
-    def play(self) -> Ending:
+    def play(self) -> None:
         """Play the run. Raises ClaimFailed if a claim does not hold, and RuleRaised if a rule raises."""
         try:
             self.play_with_faults()
@@ -216,7 +204,7 @@ class Run:
                 before = len(self.trail or ())
                 self.repair()
                 self._converge(self.now + MOST_TIME_TO_CONVERGE, before)
-            return self.ending()
+            self.claims.check_postponed()
         finally:
             self.close()
 
@@ -226,12 +214,6 @@ class Run:
         self.watch = None
         self._heap.clear()
         self._waiting.clear()
-
-    def ending(self) -> Ending:
-        """Judge the claims that were postponed to the end, and count what has happened."""
-        self.claims.check_postponed()
-        decisions = len(self.decisions.items)
-        return Ending(self.events, self.struck, decisions, self.timeouts, self.messages, self.forced, self.now)
 
     def advance(self, until: int) -> bool:
         """Let the next event happen, and check the claims. False if there is none until this time."""

@@ -281,7 +281,7 @@ class Znodes(Model):
             return state, NO_CHILDREN_FOR_EPHEMERALS
         tree[above] = tree[above]._replace(born=tree[above].born + 1)
         tree[path] = Znode(data, owner=by if EPHEMERAL in flags else None)
-        return kept(tree), path
+        return _frozen(tree), path
 
     def set(self, state: Any, by: str, path: str, data: Any, version: int = ANY) -> Effect:
         """Answers with the new version."""
@@ -290,7 +290,7 @@ class Znodes(Model):
         if wrong:
             return state, wrong
         tree[path] = tree[path]._replace(data=data, version=tree[path].version + 1)
-        return kept(tree), tree[path].version
+        return _frozen(tree), tree[path].version
 
     def delete(self, state: Any, by: str, path: str, version: int = ANY) -> Effect:
         tree = dict(state)
@@ -298,7 +298,7 @@ class Znodes(Model):
         if wrong or children_of(tree, path):
             return state, wrong or NOT_EMPTY
         del tree[path]
-        return kept(tree), None
+        return _frozen(tree), None
 
     def get(self, state: Any, by: str, path: str) -> Effect:
         """Answers with data and version."""
@@ -317,10 +317,10 @@ class Znodes(Model):
 
     def end_session(self, state: Any, by: str) -> Effect:
         """The client's session is closed or has expired: its ephemeral nodes are deleted."""
-        return kept({path: node for path, node in state if node.owner != by}), None
+        return _frozen({path: node for path, node in state if node.owner != by}), None
 
 
-def kept(tree: Tree) -> Hashable:
+def _frozen(tree: Tree) -> Hashable:
     """A tree as a hashable value."""
     return tuple(sorted(tree.items()))
 
@@ -344,16 +344,3 @@ def _refusal(tree: Tree, path: str, version: int) -> str | None:
 # -- by name -----------------------------------------------------------------------------------------------------------
 
 MODELS: dict[str, type[Model]] = {kind.name: kind for kind in (KeyValue, Register, Lock, Queue, Znodes)}
-
-__all__ = [
-    "EVERYTHING",
-    "MODELS",
-    "Effect",
-    "KeyValue",
-    "Lock",
-    "Model",
-    "Queue",
-    "Register",
-    "Znodes",
-    "refuse_changing",
-]

@@ -24,8 +24,7 @@ from decimal import Decimal
 from typing import Any
 
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Moment, Operation
-from consensus_lab.check.linearizability.timeline import label_of
-from consensus_lab.kernel.notation import parse, render
+from consensus_lab.kernel.notation import parse
 from consensus_lab.kernel.trace import BadText
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.typed_text import QUOTED, first_line, key_of, newer, plain, version_in
@@ -52,20 +51,6 @@ class HistoryFile:
     history: History
     model: str = ""
     initial: tuple[Any, ...] = ()  # empty, or the one state
-
-
-def write(file: HistoryFile) -> str:
-    """The text of a history."""
-    rows = [(op.client, _interval(op), label_of(op)) for op in file.history]
-    widths = [max((len(row[column]) for row in rows), default=0) for column in (0, 1)]
-    header = [f"model: {file.model}"] if file.model else []
-    header += [f"initial: {render(state)}" for state in file.initial]
-    lines = (f"{client:<{widths[0]}}  {interval:<{widths[1]}}  {operation}" for client, interval, operation in rows)
-    return "\n".join([FORMAT, *header, "", *lines]) + "\n"
-
-
-def _interval(operation: Operation) -> str:
-    return f"{operation.called}..{'' if operation.returned is None else operation.returned}"
 
 
 def is_history(text: str) -> bool:

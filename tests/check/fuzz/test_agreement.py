@@ -11,12 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
+from consensus_lab.check.fuzz.campaign import Statistics
 from consensus_lab.check.fuzz.fault_profile import menu_of, profile_of
 from consensus_lab.check.fuzz.faults import start_faults
 from consensus_lab.check.fuzz.nodes import CachedNodes, Event, NodeEngine, NodesInPlace
 from consensus_lab.check.fuzz.phases import Phases
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
-from consensus_lab.check.fuzz.simulation import ConnectionRun, DatagramRun, Ending, Run, run_on_links_of
+from consensus_lab.check.fuzz.simulation import ConnectionRun, DatagramRun, Run, run_on_links_of
 from consensus_lab.check.incremental import InvariantIndex
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.protocols import replicated_log
@@ -160,8 +161,10 @@ def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
     assert endings[0] == endings[1] == endings[2]
 
 
-def ending(cast: Cast, seed: int, engine: type[NodeEngine]) -> Ending:
+def ending(cast: Cast, seed: int, engine: type[NodeEngine]) -> Statistics:
     claims, profile = InvariantIndex(cast, cast.invariants, cast.eventually), profile_of(seed, cast, menu_of(cast))
     run = run_on_links_of(cast)(seed, engine(cast), claims, profile, steps=STEPS)
     start_faults(run)
-    return run.play()
+    run.play()
+    (statistics := Statistics()).add(profile, run)
+    return statistics

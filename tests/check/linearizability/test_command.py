@@ -8,9 +8,9 @@ from xml.etree import ElementTree
 import pytest
 from click.testing import CliRunner, Result
 
-from consensus_lab.check.linearizability.notation import write
 from consensus_lab.cli import main
 from tests.check.linearizability.test_recorded import recorded
+from tests.check.linearizability.writing import write
 
 GOLDEN = Path(__file__).parent / "golden"
 STALE = """\
