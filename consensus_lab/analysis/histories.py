@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.check.linearizability import History, Model, Operation
-from consensus_lab.check.linearizability.notation import FORMAT, HistoryFile, is_history, read
+from consensus_lab.check.linearizability.history import FORMAT, HistoryFile, is_history, read
 from consensus_lab.check.linearizability.service import ModelService, history_in
 from consensus_lab.kernel import CLIENT, Cast
 from consensus_lab.kernel.client import verb_and_arguments

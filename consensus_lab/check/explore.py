@@ -22,7 +22,7 @@ from consensus_lab.check.claims import (
 )
 from consensus_lab.check.engine.aspects import AspectNotTracked, Aspects, repeats_left_out
 from consensus_lab.check.engine.bounds import FAULTS, Bound, Budget, NetworkKind, Timers
-from consensus_lab.check.engine.evaluator import StateEvaluator
+from consensus_lab.check.engine.evaluator import Sees, StateEvaluator
 from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.partial_order import search_without_ignored_messages
 from consensus_lab.check.engine.search import INTERRUPT, DepthFirst, Order, Progress, RandomWalks, Tell
@@ -35,7 +35,6 @@ from consensus_lab.check.engine.select_engine import (
     usable_cores,
 )
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import Sees
 from consensus_lab.check.engine.unbounded_fields import suspects
 from consensus_lab.check.liveness import Eventually, Fairness, LivenessSearch, extra_bounds, tell_run
 from consensus_lab.check.shared_state import SharedChanges, watching

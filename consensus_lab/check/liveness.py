@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Literal, NamedTuple, get_args
 
 from consensus_lab.check.engine.aspects import Aspects, is_shipped, orders_in
 from consensus_lab.check.engine.bounds import Bound, Budget
-from consensus_lab.check.engine.cached_moves import CachedMove, possible
+from consensus_lab.check.engine.evaluator import StateViewer
 from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.engine.local_states import (
     LocalState,
@@ -24,8 +24,7 @@ from consensus_lab.check.engine.local_states import (
 )
 from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.search import LimitedSearch, Progress, Tell
-from consensus_lab.check.engine.state_space import Space
-from consensus_lab.check.engine.state_view import StateViewer
+from consensus_lab.check.engine.state_space import CachedMove, Space, possible
 from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.kernel import Address, Cast, Invariant, Process, Recurrence, View
 from consensus_lab.kernel.invariant import Unseen

@@ -11,7 +11,6 @@ from math import factorial, prod
 from typing import Any
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.cached_moves import possible
 from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.freeze import freeze_message, freeze_process
 from consensus_lab.check.engine.local_states import (
@@ -26,7 +25,7 @@ from consensus_lab.check.engine.local_states import (
 from consensus_lab.check.engine.packed_state import CachedByPart, Link
 from consensus_lab.check.engine.search import Found, Progress, Search, Tell, raised
 from consensus_lab.check.engine.select_engine import Searching, run, run_to_its_end
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import Space, possible
 from consensus_lab.kernel import Address, Cast, Node, Send
 from consensus_lab.kernel.recurrence import parts_in, rewritten
 from consensus_lab.sim import Choice

@@ -10,8 +10,8 @@ import click
 
 from consensus_lab.analysis.histories import ServedHistory, history_named
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, HistoryVerdict, Model, Window, judge, minimise
+from consensus_lab.check.linearizability.history import HistoryFile
 from consensus_lab.check.linearizability.judge import STEPS, Meter
-from consensus_lab.check.linearizability.notation import HistoryFile
 from consensus_lab.check.linearizability.timeline import as_text, svg_of
 from consensus_lab.cli import example
 from consensus_lab.cli.arguments import OutputFile, ScenarioName, Seconds, write

@@ -77,8 +77,7 @@ def _difference(run: Replayed) -> list[str]:
 
 def _progress(run: Replayed, claim: Invariant) -> Verdict:
     """The recorded steps never deliver what new code sends. So a run that has changed is continued fairly."""
-    from consensus_lab.check.fuzz.shortening import Player
-    from consensus_lab.check.fuzz.stalls import MOST_EVENTS, Waiter
+    from consensus_lab.check.fuzz.shortening import MOST_EVENTS, Player, StallShortener
     from consensus_lab.scenarios.debugging import unnoticed
 
     lacking = _lacking(run, claim)
@@ -87,7 +86,7 @@ def _progress(run: Replayed, claim: Invariant) -> Verdict:
             player = Player(run.start.cast)
             moves = player.exactly([Pick(step.choice, step.now) for step in run.trace])
             calm = run.record.failed.calm
-            waiter = Waiter(player, moves, len(moves) if calm is None else calm, lacking)
+            waiter = StallShortener(player, moves, len(moves) if calm is None else calm, lacking)
             waiter.loses = False
             stalled = waiter.continued(moves, MOST_EVENTS)
         if player.raised:

@@ -7,8 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.check import Bound
-from consensus_lab.check.engine.cached_moves import CachedMove
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import CachedMove, Space
 from consensus_lab.check.story import repeating
 from consensus_lab.kernel import Address, Cast, Context, Links
 from consensus_lab.kernel.invariant import Commute

@@ -11,10 +11,9 @@ from consensus_lab.check import Bound, Exploration, Falsified, NotProved, explor
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine import select_engine
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.cached_moves import Memo
 from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.select_engine import Searching, run
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import Memo, Space
 from consensus_lab.kernel import Cast, Links
 from consensus_lab.mutants import bank
 from consensus_lab.protocols import election, paxos, three_phase_commit, two_phase_commit

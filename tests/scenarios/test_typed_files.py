@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from consensus_lab.check.linearizability.notation import read as read_history
+from consensus_lab.check.linearizability.history import read as read_history
 from consensus_lab.cli import main
 from consensus_lab.kernel.trace import read as read_trace
 from consensus_lab.scenarios.script import read_script

@@ -25,7 +25,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from consensus_lab.check.engine.bounds import Budget
-from consensus_lab.check.engine.cached_moves import CachedMove
 from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.hash_tables import (
     MIXING,
@@ -43,7 +42,7 @@ from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.packed_state import RESTING, LimitReached
 from consensus_lab.check.engine.parallel import Helpers, Threads
 from consensus_lab.check.engine.search import Found, LimitedSearch, Progress, Tell, raised, uncollected
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import CachedMove, Space
 from consensus_lab.sim import Choice
 
 # -- states ------------------------------------------------------------------------------------------------------------

@@ -20,11 +20,10 @@ from operator import or_
 from typing import Any
 
 from consensus_lab.check.engine.bounds import Budget, held
-from consensus_lab.check.engine.cached_moves import Groups, possible
 from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.engine.packed_state import LimitReached
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import Groups, Space, possible
 from consensus_lab.sim import Choice, RuleFailed
 from consensus_lab.sim.chance import Stream
 

@@ -23,7 +23,7 @@ from consensus_lab.check.fuzz.retelling import (
     within,
     written,
 )
-from consensus_lab.check.fuzz.stalls import Stall, repairs
+from consensus_lab.check.fuzz.shortening import Stall, repairs
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, Invariant, SetTimer
 from consensus_lab.kernel.failure import leads

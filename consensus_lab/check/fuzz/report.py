@@ -22,13 +22,14 @@ from consensus_lab.check.fuzz.shortening import (
     Moves,
     Player,
     Shortener,
+    Stall,
+    StallShortener,
     changes_process,
     failing_prefix,
     raising,
     refuting,
     steps_of,
 )
-from consensus_lab.check.fuzz.stalls import Stall, Waiter
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement, Story, in_causal_order
 from consensus_lab.kernel import Cast, Invariant, Violation
@@ -171,7 +172,7 @@ def investigate(
             violation = error.violation.invariant.refute(steps[-1].world if steps else player.start) or error.violation
             turn = turning_point(player.start, steps, violation.invariant) if events else None
         else:
-            waiter = Waiter(player, run, min(error.repaired, len(run)), error.violation)
+            waiter = StallShortener(player, run, min(error.repaired, len(run)), error.violation)
             stall = waiter.shortened(events) if events else waiter.as_it_was()
             steps, violation = steps_to_keep(stall), stall.violation
         ending, heading = str(violation), _heading(violation)

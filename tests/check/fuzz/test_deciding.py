@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.check.fuzz.counterexample import Counterexample, deciding_steps, end_states, turning_point
 from consensus_lab.check.fuzz.retelling import facts_of
-from consensus_lab.check.fuzz.stalls import Stall
+from consensus_lab.check.fuzz.shortening import Stall
 from consensus_lab.check.linearizability.models import KeyValue
 from consensus_lab.check.linearizability.service import with_service
 from consensus_lab.kernel import Cast, Invariant, Process, Recovered, Start, message, upon

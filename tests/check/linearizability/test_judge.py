@@ -17,8 +17,8 @@ from consensus_lab.check.linearizability import (
     judge,
     minimise,
 )
+from consensus_lab.check.linearizability.history import read
 from consensus_lab.check.linearizability.models import KeyValue, Lock, Queue, Register
-from consensus_lab.check.linearizability.notation import read
 from consensus_lab.check.linearizability.timeline import as_text
 
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.check.linearizability import UNKNOWN, History, Operation
-from consensus_lab.check.linearizability.notation import HistoryFile, read
+from consensus_lab.check.linearizability.history import HistoryFile, read
 from consensus_lab.kernel.trace import BadText
 from tests.check.linearizability.writing import write
 

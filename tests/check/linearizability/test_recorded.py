@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, judge, minimise
-from consensus_lab.check.linearizability.notation import HistoryFile, read
+from consensus_lab.check.linearizability.history import HistoryFile, read
 
 FILES = {file.stem: file for file in sorted(Path(__file__).with_name("recorded").glob("*.txt"))}
 

@@ -3,8 +3,8 @@
 import pytest
 
 from consensus_lab.check.linearizability import HistoryRuling, Operation, judge
+from consensus_lab.check.linearizability.history import read
 from consensus_lab.check.linearizability.models import EVERYTHING, Znodes
-from consensus_lab.check.linearizability.notation import read
 
 
 def ruling(text: str) -> HistoryRuling:

@@ -1,7 +1,6 @@
 """Writes a history in the notation that `consensus-lab linearizable` reads."""
 
-from consensus_lab.check.linearizability.history import Operation
-from consensus_lab.check.linearizability.notation import FORMAT, HistoryFile
+from consensus_lab.check.linearizability.history import FORMAT, HistoryFile, Operation
 from consensus_lab.check.linearizability.timeline import label_of
 from consensus_lab.kernel.notation import render
 

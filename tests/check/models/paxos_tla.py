@@ -10,8 +10,7 @@ from itertools import combinations
 from typing import Any
 
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.engine.cached_moves import CachedMove
-from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.engine.state_space import CachedMove, Space
 from consensus_lab.kernel import Address, Cast, Context, Rule, Start, View, invariant, message, upon
 from consensus_lab.sim import Fire
 from tests.check.models.registers import Guarded

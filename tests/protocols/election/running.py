@@ -5,7 +5,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from consensus_lab.check.fuzz.stalls import repairs
+from consensus_lab.check.fuzz.shortening import repairs
 from consensus_lab.kernel import Address, Cast, Context
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.protocols.election import cast, everyone_agrees

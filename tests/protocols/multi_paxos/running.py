@@ -7,7 +7,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from consensus_lab.check.fuzz.stalls import repairs
+from consensus_lab.check.fuzz.shortening import repairs
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.protocols.multi_paxos import READS, cast
 from consensus_lab.protocols.multi_paxos.client import Client

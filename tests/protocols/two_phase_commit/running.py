@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from consensus_lab.check.fuzz.stalls import repairs
+from consensus_lab.check.fuzz.shortening import repairs
 from consensus_lab.kernel import CLIENT, Address, Context, Process
 from consensus_lab.protocols.two_phase_commit.messages import State
 from consensus_lab.protocols.two_phase_commit.participant import Participant

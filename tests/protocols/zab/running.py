@@ -5,7 +5,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from consensus_lab.check.fuzz.stalls import repairs
+from consensus_lab.check.fuzz.shortening import repairs
 from consensus_lab.kernel import Address, Cast, Context, Effect, Force, Send
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.invariants import peers
