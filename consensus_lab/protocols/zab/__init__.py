@@ -3,8 +3,8 @@
 Junqueira, Reed and Serafini (2011), as Apache ZooKeeper 3.9 runs it. Read `messages`, then `leader`, `primary`,
 `learner` and `follower`, which follow the phases. `peer` combines an election (`consensus_lab.protocols.election`) with
 the roles. `learner_handler` says how a learner is brought up to date, `history` contains the log, and `application` the
-state that is replicated. `server` is what all roles share, and `reconfiguration` lets servers join and leave. A real
-server also handles many transactions at once: see `consensus_lab.zookeeper.quorum.batches`.
+state that is replicated. `server` is what all roles share, and `variants` lets servers join and leave. A real server
+also handles many transactions at once: see `consensus_lab.zookeeper.quorum.batches`.
 
 It differs from Apache's servers in three points. The messages Connect, Connected and Closed stand for what TCP does
 there, because the election and ZAB share one FIFO link between two servers. A leader forgets a learner's

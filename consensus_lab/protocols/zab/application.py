@@ -7,10 +7,13 @@ ZooKeeper's tree of nodes is another one.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple, Protocol
 
-from consensus_lab.kernel import message
+from consensus_lab.kernel import Address, message
+from consensus_lab.kernel.quorum import Quorum
+from consensus_lab.protocols.election.messages import Zxid
 
 
 class Application(Protocol):
@@ -305,3 +308,35 @@ class Deeds:
 
     def restore(self, state: tuple[str, ...]) -> None:
         self.done = list(state)
+
+
+# -- with reconfiguration, the members of the ensemble are replicated, too ---------------------------------------------
+
+
+class Configuration(Protocol):
+    """The members of an ensemble. It never changes: a change makes another one, with a later version.
+
+    Apache ZooKeeper 3.9, QuorumVerifier.
+    """
+
+    @property
+    def version(self) -> int:
+        """The zxid with which it was proposed, as one number; 0 if it was read from a file."""
+        ...
+
+    @property
+    def quorum(self) -> Quorum: ...
+
+    @property
+    def weightless(self) -> frozenset[Address]: ...
+
+    @property
+    def observers(self) -> Collection[Address]: ...
+
+    def place(self, server: Address) -> Any:
+        """Where a server listens for learners; None if it does not belong to the ensemble."""
+        ...
+
+    def as_of(self, zxid: Zxid) -> Configuration:
+        """The same servers, with this version."""
+        ...

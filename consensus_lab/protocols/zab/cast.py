@@ -25,11 +25,10 @@ from consensus_lab.protocols.zab.application import (
 )
 from consensus_lab.protocols.zab.history import History
 from consensus_lab.protocols.zab.invariants import EVENTUALLY, INVARIANTS, delivered_is_kept
-from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, State, Txn, WriteRequest, ZabState, Zxid
+from consensus_lab.protocols.zab.messages import SNAP, ConnectionLoss, Members, State, Txn, WriteRequest, ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.reconfiguration.configuration import Members
-from consensus_lab.protocols.zab.reconfiguration.reconfig import ChangingPeer, CounterAndMembers
 from consensus_lab.protocols.zab.server import COUNTER_LIMIT, Settings
+from consensus_lab.protocols.zab.variants import ChangingPeer, CounterAndMembers
 
 NAME = "zab"
 LOAD = (("writes", "3"),)

@@ -13,7 +13,7 @@ from typing import Any
 
 from consensus_lab.protocols.election.messages import Zxid
 from consensus_lab.protocols.zab.application import Application, Counter
-from consensus_lab.protocols.zab.records import ZERO, Snapshot, Txn
+from consensus_lab.protocols.zab.messages import ZERO, Snapshot, Txn
 
 BEGINNING = Snapshot(ZERO, None)
 

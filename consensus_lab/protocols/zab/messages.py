@@ -1,17 +1,18 @@
-"""The messages of ZAB. Each has the fields of ZooKeeper's packet, in the same order.
+"""The messages, records and timers of ZAB. Each packet has the fields of ZooKeeper's, in the same order.
 
 Packets have their names in capitals, as in Apache ZooKeeper 3.9, Leader and LearnerHandler. Bytes of a packet that are
-missing here are constants (a protocol version) or belong to the application (the time and digest of a transaction). The
-two packets for reconfiguration are in `reconfiguration`, and what is written to disk is in `records`.
+missing here are constants (a protocol version) or belong to the application (the time and digest of a transaction).
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from enum import Enum
-from typing import Any
+from typing import Any, ClassVar
 
-from consensus_lab.kernel import message
+from consensus_lab.kernel import Address, message
 from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.quorum import Majority, Quorum
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import (
     NOBODY,
@@ -28,6 +29,7 @@ from consensus_lab.protocols.labels import shown
 from consensus_lab.protocols.zab.application import (
     Ask,
     CloseSession,
+    Configuration,
     Delete,
     Done,
     Entered,
@@ -39,32 +41,32 @@ from consensus_lab.protocols.zab.application import (
     Removed,
     Total,
 )
-from consensus_lab.protocols.zab.reconfiguration.configuration import (
-    COMMITANDACTIVATE,
-    INFORMANDACTIVATE,
-    Activated,
-    Members,
-    Proposed,
-    Reconfig,
-)
-from consensus_lab.protocols.zab.records import (
-    ZERO,
-    AcceptedEpoch,
-    CurrentEpoch,
-    Logged,
-    LoggedRun,
-    Snapshot,
-    Truncated,
-    Txn,
-)
 
 __all__ = [
-    "COMMITANDACTIVATE", "INFORMANDACTIVATE", "NOBODY", "ZERO", "AcceptedEpoch", "Activated", "Ask", "CloseSession",
-    "ConnectRequest", "ConnectionLoss", "CurrentEpoch", "Delete", "Done", "Elected", "Entered", "Entry", "FinalizeWait",
-    "Get", "Increment", "Logged", "LoggedRun", "Members", "Notification", "NotificationTimeout", "Proposed", "Put",
-    "ReadRequest", "Reconfig", "Refused", "Removed", "Response", "Snapshot", "State", "SyncRequest", "Total",
-    "Truncated", "Txn", "Vote", "WriteRequest", "Zxid", "address_of",
+    "NOBODY", "Ask", "CloseSession", "Delete", "Done", "Elected", "Entered", "Entry", "FinalizeWait", "Get",
+    "Increment", "Notification", "NotificationTimeout", "Put", "Refused", "Removed", "State", "Total", "Vote", "Zxid",
+    "address_of",
 ]  # fmt: skip
+
+
+ZERO = Zxid(0, 0)
+"""The zxid before all transactions.
+
+A zxid with counter 0 stands for the beginning of its epoch, and no transaction has it.
+"""
+
+
+@message
+class Txn:
+    """One transaction of the log, for a request of `session`. It is announced as a decision when it is delivered.
+
+    Apache ZooKeeper 3.9, TxnHeader.
+    """
+
+    zxid: Zxid
+    session: int
+    cxid: int
+    body: Any
 
 
 class ZabState(Enum):
@@ -368,6 +370,68 @@ SYNC_TYPE = 9
 """ZooKeeper's number of the operation sync, for REQUEST."""
 
 
+# -- on disk only ------------------------------------------------------------------------------------------------------
+# Apache ZooKeeper 3.9 has four kinds of files: log, snapshot, acceptedEpoch and currentEpoch. Here one journal contains
+# all records, in the order in which they were written.
+
+
+@message
+class AcceptedEpoch:
+    """Record: the latest epoch that a leader has proposed (in the paper: f.p).
+
+    Apache ZooKeeper 3.9, QuorumPeer.setAcceptedEpoch.
+    """
+
+    epoch: int
+
+
+@message
+class CurrentEpoch:
+    """Record: the epoch that the server has entered, and its leader (in the paper: f.a).
+
+    ZooKeeper's files do not contain the leader. It is here for readers of the journal. Apache ZooKeeper 3.9,
+    QuorumPeer.setCurrentEpoch.
+    """
+
+    epoch: int
+    leader: Address
+
+
+@message
+class Logged:
+    """Record: the next transaction of the log. Apache ZooKeeper 3.9, FileTxnLog.append."""
+
+    txn: Txn
+
+
+@message
+class LoggedRun:
+    """Record: the next transactions of the log, written at once. It stands for as many `Logged`.
+
+    Apache ZooKeeper 3.9, FileTxnLog.append.
+    """
+
+    txns: tuple[Txn, ...]
+
+    def __hash__(self) -> int:  # the last zxid is enough, and it takes long to hash every byte
+        return hash(self.txns[-1].zxid)
+
+
+@message
+class Truncated:
+    """Record: the transactions after this zxid are cut off. Apache ZooKeeper 3.9, FileTxnLog.truncate."""
+
+    zxid: Zxid
+
+
+@message
+class Snapshot:
+    """Record: the state at this zxid, which replaces everything before it. Apache ZooKeeper 3.9, FileSnap."""
+
+    zxid: Zxid
+    state: Any
+
+
 # -- timers ------------------------------------------------------------------------------------------------------------
 
 
@@ -391,6 +455,97 @@ class Tick:
     """Timer of a leader: half a tick has passed. Apache ZooKeeper 3.9, QuorumPeer.tickTime."""
 
 
+# -- reconfiguration, whose rules are in `variants` --------------------------------------------------------------------
+
+
+@message
+class COMMITANDACTIVATE:
+    """Leader to follower: deliver this transaction. Its configuration is active now, and this server leads.
+
+    Apache ZooKeeper 3.9, Leader.COMMITANDACTIVATE.
+    """
+
+    zxid: Zxid
+    leader: int
+
+
+@message
+class INFORMANDACTIVATE:
+    """Leader to observer: the same, with the transaction. Apache ZooKeeper 3.9, Leader.INFORMANDACTIVATE."""
+
+    txn: Txn
+    leader: int
+
+
+@message
+class Proposed:
+    """Record: this configuration was proposed, and may become active.
+
+    Also a message of a new leader to a learner: my epoch begins with it. ZooKeeper's NEWLEADER contains it. Apache
+    ZooKeeper 3.9, QuorumPeer.setLastSeenQuorumVerifier.
+    """
+
+    configuration: Configuration
+
+
+@message
+class Activated:
+    """Record: this configuration is active.
+
+    Also a message to servers that may be looking for a leader with an older one. ZooKeeper's notifications contain it.
+    Apache ZooKeeper 3.9, QuorumPeer.setQuorumVerifier.
+    """
+
+    configuration: Configuration
+
+
+RECONFIG_PACKETS = frozenset({COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed})
+"""The messages that count only on the connection on which they were sent."""
+
+
+# -- the members of a simulated ensemble -------------------------------------------------------------------------------
+
+EPOCHS = 1_000_000
+"""The distance between the versions of two epochs, so that a person can read them: 2000001 is (2,1)."""
+
+
+@message
+class Reconfig:
+    """Request: these servers vote from now on, and these observe. Apache ZooKeeper 3.9, ReconfigRequest."""
+
+    type: ClassVar[int] = 16
+
+    voters: tuple[Address, ...]
+    observers: tuple[Address, ...] = ()
+
+
+@message
+class Members:
+    """A configuration, and the transaction that proposes it. Apache ZooKeeper 3.9, QuorumMaj."""
+
+    voters: tuple[Address, ...]
+    observers: tuple[Address, ...] = ()
+    version: int = 0
+
+    @property
+    def quorum(self) -> Quorum:
+        """A majority of the voters."""
+        return Majority(frozenset(self.voters))
+
+    @property
+    def weightless(self) -> frozenset[Address]:
+        """Nobody: all votes have the same weight."""
+        return frozenset()
+
+    def place(self, server: Address) -> Address | None:
+        """A server is where its name says."""
+        return server if server in (*self.voters, *self.observers) else None
+
+    def as_of(self, zxid: Zxid) -> Members:
+        """The same servers, with this version."""
+        return replace(self, version=zxid.epoch * EPOCHS + zxid.counter)
+
+
 # -- for screens and checks, not for the rules -------------------------------------------------------------------------
 
 
@@ -411,7 +566,7 @@ def _of_response(response: Response) -> str:
 
 shown(Connect, on_arrow=lambda _: "Connect")
 shown(Connected, on_arrow=lambda _: "Connected")
-shown(FOLLOWERINFO, OBSERVERINFO, ACKEPOCH, SNAP, key_fields=("zxid",))
+shown(Txn, FOLLOWERINFO, OBSERVERINFO, ACKEPOCH, SNAP, Snapshot, key_fields=("zxid",))
 shown(REQUEST, key_fields=("request",), on_arrow=_of_request)
 shown(REVALIDATE, on_arrow=_of_revalidate)
 shown(PING, key_fields=(), heartbeat=True)

@@ -190,12 +190,12 @@ class Server(Elector):
     # -- what the variants change --------------------------------------------------------------------------------------
 
     def quorum_after(self, txns: Iterable[Txn]) -> Quorum:
-        """Return the quorums of the ensemble after these transactions are delivered. Only `reconfig` changes them."""
+        """Return the quorums of the ensemble after these transactions are delivered. Only `variants` changes them."""
         return self.quorum
 
     @property
     def config_version(self) -> int:
-        """The version of the ensemble's configuration. It stays 0 unless servers join and leave: see `reconfig`."""
+        """The version of the ensemble's configuration. It stays 0 unless servers join and leave: see `variants`."""
         return 0
 
     # -- for screens and checks, not for the rules ---------------------------------------------------------------------

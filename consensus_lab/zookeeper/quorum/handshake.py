@@ -20,8 +20,15 @@ from typing import Any
 from consensus_lab.kernel import Address, Context
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
-from consensus_lab.protocols.zab.messages import ZERO, Notification, State, ZabState, Zxid, address_of
-from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
+from consensus_lab.protocols.zab.messages import (
+    INFORMANDACTIVATE,
+    ZERO,
+    Notification,
+    State,
+    ZabState,
+    Zxid,
+    address_of,
+)
 from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.reconfig import ReconfigBatchPeer

@@ -12,7 +12,7 @@ from inspect import isfunction
 
 from consensus_lab.kernel.introspection import names_are_listed, names_in
 from consensus_lab.protocols.zab.messages import ACK, COMMIT, INFORM, PROPOSAL, REQUEST
-from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
+from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper")
 """The packages whose classes are not a user's."""

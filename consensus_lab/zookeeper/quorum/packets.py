@@ -16,9 +16,9 @@ from itertools import islice
 from typing import Any
 
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.protocols.zab import messages
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Txn, Zxid
-from consensus_lab.protocols.zab.reconfiguration import configuration
 from consensus_lab.zookeeper.core.session_opening import MOST_IDS
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.membership import read_text
@@ -164,8 +164,8 @@ WRITERS: dict[type, Callable[[Any], bytes]] = {
     Proposals: lambda w: _txns(PROPOSAL, w.txns),
     Informs: lambda w: _txns(INFORM, w.txns),
     Missed: lambda w: _missed(w.txns),
-    configuration.COMMITANDACTIVATE: lambda w: packet(COMMITANDACTIVATE, long_of(w.zxid), _leader.pack(w.leader)),
-    configuration.INFORMANDACTIVATE: lambda w: packet(
+    messages.COMMITANDACTIVATE: lambda w: packet(COMMITANDACTIVATE, long_of(w.zxid), _leader.pack(w.leader)),
+    messages.INFORMANDACTIVATE: lambda w: packet(
         INFORMANDACTIVATE, long_of(w.txn.zxid), _leader.pack(w.leader) + w.txn.body
     ),
     Acks: lambda w: _numbers(ACK, w.first, w.last),
@@ -371,12 +371,12 @@ def words_of(type: int, zxid: int, data: bytes) -> Iterator[Any]:
         raise PeerError(f"it sends a packet of type {type} with {len(data)} bytes of data") from None
 
 
-def configuration_in(data: bytes) -> Iterator[configuration.Proposed]:
+def configuration_in(data: bytes) -> Iterator[messages.Proposed]:
     """Yield the configuration in a NEWLEADER. Skip invalid text: servers without reconfiguration may send any."""
     with suppress(BadInput):
         membership = read_text(data.decode("utf-8", "replace"))
         if membership.members:
-            yield configuration.Proposed(membership)
+            yield messages.Proposed(membership)
 
 
 def _read_revalidation(zxid: Zxid, data: bytes) -> m.REVALIDATE:
@@ -393,15 +393,15 @@ def _learner(kind: type, zxid: Zxid, data: bytes) -> Any:
     return kind(zxid, sid, version)
 
 
-def _read_activation(zxid: Zxid, data: bytes) -> configuration.INFORMANDACTIVATE:
+def _read_activation(zxid: Zxid, data: bytes) -> messages.INFORMANDACTIVATE:
     txn = _read_txn(long_of(zxid), data, _leader.size, len(data))
-    return configuration.INFORMANDACTIVATE(txn, _leader.unpack_from(data)[0])
+    return messages.INFORMANDACTIVATE(txn, _leader.unpack_from(data)[0])
 
 
 READERS: dict[int, Callable[[Zxid, bytes], Any]] = {
     ACK: lambda zxid, data: m.ACK(zxid),
     COMMIT: lambda zxid, data: m.COMMIT(zxid),
-    COMMITANDACTIVATE: lambda zxid, data: configuration.COMMITANDACTIVATE(zxid, _leader.unpack(data)[0]),
+    COMMITANDACTIVATE: lambda zxid, data: messages.COMMITANDACTIVATE(zxid, _leader.unpack(data)[0]),
     INFORMANDACTIVATE: _read_activation,
     PING: lambda zxid, data: m.PING(zxid, tuple(_touched.iter_unpack(data))),
     REVALIDATE: _read_revalidation,

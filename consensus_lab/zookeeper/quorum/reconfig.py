@@ -13,9 +13,8 @@ from itertools import groupby
 
 from consensus_lab.kernel import Address, Context
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.protocols.zab.messages import ZERO, Notification, State, Txn, Zxid
-from consensus_lab.protocols.zab.reconfiguration.configuration import INFORMANDACTIVATE
-from consensus_lab.protocols.zab.reconfiguration.reconfig import ReconfigPeer
+from consensus_lab.protocols.zab.messages import INFORMANDACTIVATE, ZERO, Notification, State, Txn, Zxid
+from consensus_lab.protocols.zab.variants import ReconfigPeer
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.quorum.batches import BatchPeer, Informs, Missed, Prepared, Proposals
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership, read_text

@@ -17,9 +17,8 @@ from consensus_lab.protocols.three_phase_commit.messages import Commit
 from consensus_lab.protocols.three_phase_commit.participant import Participant as ThreePhaseParticipant
 from consensus_lab.protocols.two_phase_commit import messages as two_phase
 from consensus_lab.protocols.two_phase_commit.participant import Participant
-from consensus_lab.protocols.zab.messages import ZERO
+from consensus_lab.protocols.zab.messages import ZERO, Truncated
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.records import Truncated
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper, enter, write
 
 

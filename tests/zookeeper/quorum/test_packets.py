@@ -11,8 +11,7 @@ from hypothesis import strategies as st
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State, Vote, Zxid
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.messages import Txn
-from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
+from consensus_lab.protocols.zab.messages import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed, Txn
 from consensus_lab.zookeeper.core.txns import encode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.membership import read_membership

@@ -13,8 +13,7 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.protocols.zab.messages import NEWLEADER, PING, REQUEST
-from consensus_lab.protocols.zab.reconfiguration.configuration import Proposed
+from consensus_lab.protocols.zab.messages import NEWLEADER, PING, REQUEST, Proposed
 from consensus_lab.zookeeper.quorum import packets
 from consensus_lab.zookeeper.quorum.batches import Missed
 from consensus_lab.zookeeper.quorum.messages import PeerError, Requests

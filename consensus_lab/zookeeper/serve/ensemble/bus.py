@@ -21,8 +21,8 @@ from consensus_lab.kernel import Address
 from consensus_lab.net.host import Host
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
-from consensus_lab.protocols.zab.messages import NEWLEADER, UPTODATE, Closed, Connect, Connected
-from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Configuration, Proposed
+from consensus_lab.protocols.zab.application import Configuration
+from consensus_lab.protocols.zab.messages import NEWLEADER, UPTODATE, Activated, Closed, Connect, Connected, Proposed
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import PeerError, Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote

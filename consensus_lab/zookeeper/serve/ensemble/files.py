@@ -24,15 +24,16 @@ from consensus_lab.language.bad_input import cited
 from consensus_lab.net.platforms.disk import delete
 from consensus_lab.protocols.zab.messages import (
     AcceptedEpoch,
+    Activated,
     CurrentEpoch,
     Logged,
     LoggedRun,
+    Proposed,
     Snapshot,
     Truncated,
     Txn,
     Zxid,
 )
-from consensus_lab.protocols.zab.reconfiguration.configuration import Activated, Proposed
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all

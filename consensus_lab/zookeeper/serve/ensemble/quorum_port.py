@@ -23,9 +23,11 @@ from consensus_lab.protocols.zab.messages import (
     ACK,
     ACKEPOCH,
     COMMIT,
+    COMMITANDACTIVATE,
     DIFF,
     FOLLOWERINFO,
     INFORM,
+    INFORMANDACTIVATE,
     LEADERINFO,
     NEWLEADER,
     OBSERVERINFO,
@@ -39,10 +41,10 @@ from consensus_lab.protocols.zab.messages import (
     UPTODATE,
     Connect,
     Connected,
+    Proposed,
     Txn,
     Zxid,
 )
-from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE, INFORMANDACTIVATE, Proposed
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals
 from consensus_lab.zookeeper.quorum.messages import PeerError, Requests, StillComing, WriteSoFar
 from consensus_lab.zookeeper.quorum.notifications import refuse_greeting

@@ -10,8 +10,7 @@ from typing import Any, cast
 import pytest
 
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.messages import Zxid
-from consensus_lab.protocols.zab.reconfiguration.configuration import Proposed
+from consensus_lab.protocols.zab.messages import Proposed, Zxid
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.quorum.batches import Acks

@@ -14,8 +14,7 @@ import pytest
 
 from consensus_lab.protocols.election.messages import Notification, State, Vote
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.messages import Txn, Zxid
-from consensus_lab.protocols.zab.reconfiguration.configuration import COMMITANDACTIVATE
+from consensus_lab.protocols.zab.messages import COMMITANDACTIVATE, Txn, Zxid
 from consensus_lab.zookeeper.core.txns import HEADER
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Proposals, numbers
 from consensus_lab.zookeeper.quorum.notifications import (

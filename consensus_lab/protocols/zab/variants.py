@@ -20,19 +20,26 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.kernel.quorum import Joint, Quorum
-from consensus_lab.protocols.zab.application import Counter, Increment, Total
+from consensus_lab.protocols.zab.application import Configuration, Counter, Increment, Total
 from consensus_lab.protocols.zab.learner import LEARNING
 from consensus_lab.protocols.zab.messages import (
     COMMIT,
+    COMMITANDACTIVATE,
     FOLLOWERINFO,
     INFORM,
+    INFORMANDACTIVATE,
     NEWLEADER,
     NOBODY,
     OBSERVERINFO,
     PROPOSAL,
+    RECONFIG_PACKETS,
     UPTODATE,
     ZERO,
+    Activated,
+    Members,
     Notification,
+    Proposed,
+    Reconfig,
     State,
     Txn,
     Vote,
@@ -41,16 +48,6 @@ from consensus_lab.protocols.zab.messages import (
     address_of,
 )
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.reconfiguration.configuration import (
-    COMMITANDACTIVATE,
-    INFORMANDACTIVATE,
-    RECONFIG_PACKETS,
-    Activated,
-    Configuration,
-    Members,
-    Proposed,
-    Reconfig,
-)
 
 
 @dataclass
