@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Cost, Process, Recurrence
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
@@ -58,71 +57,46 @@ def cast(
     refuse_unless(learning in LEARNING, f"learning must be one of {', '.join(LEARNING)}, not {learning}")
     refuse_unless(retry in RETRY, f"retry must be one of {', '.join(RETRY)}, not {retry}")
     refuse_unless(bool(values), "values must name at least one value")
-    company = _company(proposers, acceptors, learners, servers, least=LEARNING[learning] or 1)
+    asking, voting, listening = _nodes(proposers, acceptors, learners, servers, least=LEARNING[learning] or 1)
     for name, size in (("promise_quorum", promise_quorum), ("accept_quorum", accept_quorum)):
-        most = len(company.acceptors)
+        most = len(voting)
         refuse_unless(0 <= size <= most, f"{name} must be from 1 to {most}, or 0 for a majority, not {size}")
     kinds = (proposer or RETRY[retry], acceptor or (ForesightedAcceptor if foresight else Acceptor), learner or Learner)
-    configuration = {
-        "promise_quorum": Majority(frozenset(company.acceptors), promise_quorum or None),
-        "accept_quorum": Majority(frozenset(company.acceptors), accept_quorum or None),
-        "learners": frozenset(company.learners[: LEARNING[learning]]),
+    roles = {voting: server_of(*kinds)} if servers else dict(zip((asking, voting, listening), kinds, strict=True))
+    told = frozenset(listening[: LEARNING[learning]])
+    settings = {
+        "promise_quorum": Majority(frozenset(voting), promise_quorum or None),
+        "accept_quorum": Majority(frozenset(voting), accept_quorum or None),
+        "learners": told,
         "nacks": bool(nack),
-        "proposers": company.proposers,
+        "proposers": asking,
     }
-    requests = tuple((p, Propose(values[n % len(values)])) for n, p in enumerate(company.proposers))
+    processes = {
+        me: _configured(kind, **settings, audience=frozenset(listening) - told if me in told else frozenset())
+        for addresses, kind in roles.items()
+        for me in addresses
+    }
+    requests = tuple((p, Propose(values[n % len(values)])) for n, p in enumerate(asking))
     return Cast(
-        NAME,
-        dict(company.play(kinds, configuration)),
-        requests,
-        INVARIANTS,
-        parameters=parameters,
-        recurrence=RECURRENCE,
-        eventually=EVENTUALLY,
+        NAME, processes, requests, INVARIANTS, parameters=parameters, recurrence=RECURRENCE, eventually=EVENTUALLY
     )
 
 
-def _company(proposers: int, acceptors: int, learners: int, servers: int, least: int) -> Company:
-    """The nodes of each role. Servers play all roles. There are at least `least` learners."""
+def _nodes(proposers: int, acceptors: int, learners: int, servers: int, least: int) -> list[tuple[Address, ...]]:
+    """The proposers, the acceptors, and at least `least` learners. Servers play all three roles."""
     if servers:
-        return Company(*[numbered("servers", "s", servers, least)] * 3)
-    return Company(
+        return [numbered("servers", "s", servers, least)] * 3
+    return [
         numbered("proposers", "p", proposers),
         numbered("acceptors", "a", acceptors),
         numbered("learners", "l", learners, least),
-    )
+    ]
 
 
-@dataclass(frozen=True)
-class Company:
-    """The proposers, acceptors and learners: different nodes, or the same nodes in each role.
-
-    Lamport (2001), section 2.1.
-    """
-
-    proposers: tuple[Address, ...]
-    acceptors: tuple[Address, ...]
-    learners: tuple[Address, ...]
-
-    def play(
-        self, kinds: tuple[type[Proposer], type[Acceptor], type[Learner]], configuration: dict[str, object]
-    ) -> Iterator[tuple[Address, Process]]:
-        """The process of each node."""
-        separate = zip((self.proposers, self.acceptors, self.learners), kinds, strict=True)
-        combined = self.proposers == self.acceptors
-        roles: dict[tuple[Address, ...], type[Process]]
-        roles = {self.acceptors: server_of(*kinds)} if combined else dict(separate)
-        hearing = configuration["learners"]
-        assert isinstance(hearing, frozenset)
-        for addresses, kind in roles.items():
-            for me in addresses:
-                audience = frozenset(self.learners) - hearing if me in hearing else frozenset()
-                yield me, configured(kind, {**configuration, "audience": audience})
-
-
-def configured(kind: type[Process], configuration: dict[str, object]) -> Process:
-    """Make a process of this class, with those settings that it declares."""
-    return kind(**{name: configuration[name] for name in constants(kind)})
+def _configured(kind: Any, **settings: object) -> Process:
+    """A process of this class, with those of the settings that it declares."""
+    process: Process = kind(**{name: settings[name] for name in constants(kind)})
+    return process
 
 
 # -- costs of a decision in the paper, with one proposer and no failure ------------------------------------------------
