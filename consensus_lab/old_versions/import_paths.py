@@ -54,7 +54,9 @@ def _look_up(old: str, wanted: str) -> Any:
     while (place, name) not in seen and (not name.startswith("__") or (name == "__all__" and is_gone)):
         seen.add((place, name))
         if f"{place}:{name}" in moved():
-            place, name = moved()[f"{place}:{name}"].split(":")
+            place, _, name = moved()[f"{place}:{name}"].partition(":")
+            if not name:  # it was the name of a module
+                return importlib.import_module(place)
         elif not (place := next_path(place or "")) or not _exists(place):
             break
         names = vars(importlib.import_module(place))

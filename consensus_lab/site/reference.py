@@ -100,7 +100,7 @@ def _entry(name: str) -> Iterator[str]:
     if name not in kernel.__all__:
         yield f"In `{client.__name__}`.\n"
     if not (inspect.isclass(value) or inspect.isfunction(value)) or value.__module__ == "builtins":
-        homes = (sys.modules[f"{kernel.__name__}.{home}"] for home in ("cast", "message", "effect"))
+        homes = (sys.modules[f"{kernel.__name__}.{home}"] for home in ("cast", "message", "context"))
         yield next(variables[name] for home in homes if name in (variables := _variables(home))) + "\n"
     elif inspect.isfunction(value):
         yield f"`{name}{_parameters(value)}`\n:   {_indented(_prose(value))}\n"

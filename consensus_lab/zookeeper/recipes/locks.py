@@ -16,50 +16,9 @@ from typing import Any, ClassVar, NoReturn
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
+from consensus_lab.zookeeper.recipes import curator
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, is_real, let_go, texts_of, warn, within
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, create_numbered, delete_once, number
-
-# -- curator -----------------------------------------------------------------------------------------------------------
-# Names for a lock's node that both kazoo and Curator put in the right place in line.
-#
-# kazoo looks for names that end with `__lock__` and a number, and sorts them by this number. Curator sorts *all*
-# children as text: each by what follows its own marker, such as `lock-`, or by the whole name if it has no such marker.
-# So it puts `c1__lock__0000000004` behind all its own nodes, and does not wait for it. No name can end in both ways.
-#
-# But a name can *begin* with ten digits. Curator sorts `0000000003-c1__lock__0000000004` behind its node 3, and before
-# its node 5. A client does not know its number before it has created its node. So it begins with zeros, which puts it
-# before all who come later. That is always safe. If a node of Curator is already in line, though, each of the two would
-# wait for the other. Then the client takes a new place, with the number of that node at the beginning of its name.
-
-WRITERS = ("lock-", "latch-", "__WRIT__")
-"""What stands before the number in the nodes of InterProcessMutex and LeaderSelector, of LeaderLatch, and of a writer
-of InterProcessReadWriteLock.
-"""
-READER = "__READ__"
-PLACE = re.compile(rf"(\d{{{DIGITS}}})-")
-
-
-def placed(name: str, behind: int, *, keeps_readers_out: bool) -> str:
-    """The beginning of a name that Curator sorts just behind its node with this number.
-
-    Its readers wait only for names with `__WRIT__`, and sort them by what follows that.
-    """
-    place = f"{behind:0{DIGITS}d}"
-    unmarked = re.sub("[-_]+", "_", name)  # a client's name may contain one of Curator's markers
-    return f"{place}-{unmarked}{f'__WRIT__{place}' if keeps_readers_out else ''}"
-
-
-def overtaken(names: list[str], mine: str) -> int | None:
-    """The number of Curator's last node that came before `mine`, if Curator sorts it behind `mine`."""
-    if not (place := PLACE.match(mine)):
-        return None
-    theirs = (
-        number(name) for name in names if name[:-DIGITS].endswith((*WRITERS, READER)) and name[-DIGITS:].isdigit()
-    )
-    return max((each for each in theirs if int(place[1]) < each < number(mine)), default=None)
-
-
-# -- locks -------------------------------------------------------------------------------------------------------------
 
 NODES = ("/lock",)
 """The nodes that the recipes of this file need."""
@@ -87,7 +46,7 @@ class Lock(Recipe, AsyncOnly):
     """
 
     name: ClassVar[str] = "__lock__"
-    waits_for: ClassVar[tuple[str, ...]] = ("__lock__", *WRITERS)
+    waits_for: ClassVar[tuple[str, ...]] = ("__lock__", *curator.WRITERS)
 
     def __init__(
         self, zk: ZooKeeper, path: str, identifier: str | None = None, extra_lock_patterns: Iterable[str] = ()
@@ -113,7 +72,7 @@ class Lock(Recipe, AsyncOnly):
         """Create this client's node, once, and return its name."""
         prefix = self.zk.new_name()
         if self.beside_curator:
-            prefix = placed(prefix, self._behind, keeps_readers_out=READER in self.waits_for)
+            prefix = curator.placed(prefix, self._behind, keeps_readers_out=curator.READER in self.waits_for)
         return await create_numbered(self.zk, self.path, prefix + self.name, self.identifier.encode())
 
     async def wait_until_gone(self, name: str) -> None:
@@ -131,7 +90,7 @@ class Lock(Recipe, AsyncOnly):
         while True:
             names = await children_of(self.zk, self.path, watch)
             self.refuse_if_missing(names)
-            if overtaken(names, self.mine) is None:
+            if curator.overtaken(names, self.mine) is None:
                 return names
             await self._stand_behind_curator(names)
 
@@ -141,7 +100,7 @@ class Lock(Recipe, AsyncOnly):
         """
         wrong = []
         try:
-            while (last := overtaken(names, self.mine)) is not None:
+            while (last := curator.overtaken(names, self.mine)) is not None:
                 wrong.append(self.mine)
                 self._behind = last
                 self.mine = await self.stand_in_line()
@@ -239,7 +198,7 @@ class Lock(Recipe, AsyncOnly):
 class WriteLock(Lock):
     """The shared lock, to write: alone."""
 
-    waits_for = (*Lock.waits_for, "__rlock__", READER)
+    waits_for = (*Lock.waits_for, "__rlock__", curator.READER)
 
 
 class ReadLock(Lock):
