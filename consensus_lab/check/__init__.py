@@ -1,25 +1,23 @@
-"""The checker: searches all runs of a cast within a bound, and shows the shortest one that violates a claim.
+"""The checker: searches all runs of a cast within a bound, and shows the shortest one that violates an invariant.
 
 Begin with `explore`: ``explore(cast, crashes=1).always()``. A verdict is a proof within its bound, or a run that
 refutes the claim, or neither. It names what the bound leaves out: timers fire at any time unless they are counted; at
-most `copies` equal messages are in flight. A search keeps whatever its claims read, such as the order in which
-different nodes decided. A claim that reads something that it cannot keep is not judged.
+most `copies` equal messages are in flight. A search tracks whatever its invariants read, such as the order in which
+different nodes decided. An invariant that reads something that it cannot track is not judged.
 
 How it works, from the bottom up:
 
 - `engine.local_states`: the state of one node, with the outcome of every event. Each step is taken once, in a `World`
   with this node alone.
-- `engine.state_space`, `network_encoding`, `fifo_links`, `packed_state`: a global state is one integer. It has a number
-  for each local state, the messages in flight, and how much of the bound is used. A move adds a constant to it.
-- `engine.cached_moves`: the moves of a node, by the part of the state that it sees.
-- `engine.search`, `numpy_search`, `depth_first`: the search loops. They add integers and look them up.
-- `engine.state_view`, `claim_evaluator`: what a claim sees of a state. It is asked once for all states that look the
-  same.
-- `engine.kept`, `judging`: a search begins again when a claim reads something that it did not keep.
-- `engine.threads`, `helper_processes`: share the arrays and the claims of one search among several cores.
+- `engine.packed_state`: a global state is one integer. It has a number for each local state, the messages in flight,
+  and how much of the bound is used.
+- `engine.state_space`: a move adds a constant to it, which is cached by the part of the state that the node sees.
+- `engine.evaluator`, `incremental`: an invariant is asked once for all states that look the same to it.
+- `engine.aspects`: a search begins again when an invariant reads something that it did not track.
+- `engine.search`, `numpy_search`: the search loops. They add integers and look them up; `parallel` adds more cores.
 - `symmetry`, `engine.partial_order`: search fewer states, on request.
 - `liveness`: whether every fair run reaches a goal.
-- `explore`, `verdict`, `story`: the question, the answer, and the run that shows it, repeated in a `World`.
+- `claims`, `explore`, `verdict`, `story`: the question, the answer, and the run that shows it, repeated in a `World`.
 
 Besides: `fuzz` tries random runs of large casts, `linearizability` judges what clients saw, `lint` finds rules that
 cannot be searched or replayed, and `reachable` returns the whole graph of a small cast.

@@ -26,8 +26,8 @@ class Always:
 
     def settled_by(self, view: View) -> str | None:
         """Why this view settles the claim, as a sentence; None if it does not."""
-        fallen = (claim.refute(view) for claim in self.invariants)
-        return next((str(violation) for violation in fallen if violation), None)
+        violations = (each.refute(view) for each in self.invariants)
+        return next((str(violation) for violation in violations if violation), None)
 
     @property
     def sentences(self) -> tuple[str, ...]:
@@ -72,13 +72,13 @@ def in_words(predicate: Callable[..., object]) -> str:
     return summary.removesuffix(".") or ("the goal" if "lambda" in name else name)
 
 
-def as_invariant(claim: Invariant | Predicate) -> Invariant:
+def as_invariant(given: Invariant | Predicate) -> Invariant:
     """An invariant as it is. A predicate becomes one whose witness is that it does not hold."""
-    if isinstance(claim, Invariant):
-        return claim
+    if isinstance(given, Invariant):
+        return given
 
     def check(view: View) -> str | None:
-        return None if claim(view) else "it does not hold"
+        return None if given(view) else "it does not hold"
 
-    check.__module__ = getattr(claim, "__module__", "")  # whose claim it is: see `engine.kept.is_shipped`
-    return Invariant("CLAIM", in_words(claim), check)
+    check.__module__ = getattr(given, "__module__", "")  # whose invariant it is: see `engine.aspects.is_shipped`
+    return Invariant("CLAIM", in_words(given), check)

@@ -84,10 +84,10 @@ def explore(
       `skip_ignored`: see `bounds.Bound`.
     - `states`, `seconds`, `memory` (megabytes of this process): limits. If one is reached, nothing is proved.
     - `prune`: a predicate; the search does not go on from states where it holds.
-    - `commute`: whether two decisions of different nodes may be seen in either order. By default the search keeps
-      as much of their order as the claims read.
-    - `sees`: the fields of a process that the claims read, as a value, so that they are asked less often. The search
-      learns by itself which processes, journals and decisions they read.
+    - `commute`: whether two decisions of different nodes may be seen in either order. By default the search tracks
+      as much of their order as the invariants read.
+    - `sees`: the fields of a process that the invariants read, as a value, so that they are asked less often. The
+      search learns by itself which processes, journals and decisions they read.
     - `engine`: "python", "numpy", or "auto": see `engine.select_engine`. `workers`: the cores for numpy; None: all.
 
     Nothing is searched until you ask a question such as `.always(...)`. Raises ValueError for an invalid bound.
@@ -104,7 +104,7 @@ def explore(
 
 @dataclass(frozen=True)
 class Exploration:
-    """A cast, a bound and the settings of a search. `compatibility` has the settings that do not go together."""
+    """A cast, a bound and the settings of a search. `REFUSED` has the settings that do not go together."""
 
     cast: Cast
     bound: Bound = field(default_factory=Bound)
@@ -125,7 +125,7 @@ class Exploration:
 
     @property
     def _settings(self) -> set[str]:
-        """The settings in use, by their names in `compatibility`."""
+        """The settings in use, by their names in `REFUSED`."""
         used = {
             "prune": self.prune,
             "commute": self.commute,
@@ -142,7 +142,7 @@ class Exploration:
         }
         return {name for name, is_used in used.items() if is_used}
 
-    # -- settings -----------------------------------------------------------------------------------------------------
+    # -- settings ------------------------------------------------------------------------------------------------------
 
     def symmetric(self) -> Exploration:
         """Search one of all states that differ only in which of several equal nodes, or values, is which.
@@ -194,25 +194,25 @@ class Exploration:
         stages = (*self.stages, Stage(goal, self.bound))
         return replace(self, stages=stages, bound=extended(self.bound, **bound))
 
-    # -- questions ----------------------------------------------------------------------------------------------------
+    # -- questions -----------------------------------------------------------------------------------------------------
 
-    def always(self, *claims: Invariant | Predicate) -> Verdict:
+    def always(self, *invariants: Invariant | Predicate) -> Verdict:
         """Check that these hold in every state. Without arguments: the cast's own invariants.
 
-        Raises Falsified with the shortest run that violates one. Raises NotProved if a limit ended the search, or if a
-        claim was not judged because it reads something that this search cannot keep. So do the other questions.
+        Raises Falsified with the shortest run that violates one. Raises NotProved if a limit ended the search, or if an
+        invariant was not judged because it reads something that this search cannot track. So do the other questions.
         """
         __tracebackhide__ = True
-        return self._hold(Always(tuple(map(as_invariant, claims)) or self.cast.invariants))
+        return self._hold(Always(tuple(map(as_invariant, invariants)) or self.cast.invariants))
 
-    def quiescent(self, *claims: Invariant | Predicate) -> Verdict:
+    def quiescent(self, *invariants: Invariant | Predicate) -> Verdict:
         """Check that these hold whenever no node can make progress without a fault or its repair. So no node is
         blocked.
 
         Raises Falsified with the shortest run that violates one, or NotProved if a limit ended the search.
         """
         __tracebackhide__ = True
-        return self._hold(Quiescent(tuple(map(as_invariant, claims))))
+        return self._hold(Quiescent(tuple(map(as_invariant, invariants))))
 
     def sometimes(self, goal: Predicate) -> Verdict:
         """Check that the goal holds in some state. The verdict's story leads there.
@@ -223,7 +223,7 @@ class Exploration:
         return self._hold(Sometimes(goal))
 
     def eventually(self, goal: Invariant | Predicate, *, fairness: Fairness = "message", apart: int = 2) -> Verdict:
-        """Check that every fair run reaches the goal. `fairness`, `apart`: see `liveness.eventually.Eventually`.
+        """Check that every fair run reaches the goal. `fairness`, `apart`: see `liveness.Eventually`.
 
         Raises Falsified with a run that gets stuck or repeats a cycle for ever, or NotProved if a limit ended the
         search.
@@ -363,14 +363,10 @@ def in_rule(failure: RuleFailed) -> str:
     return f"{INTERRUPT}: {failure}"
 
 
-# -- what a search must track ------------------------------------------------------------------------------------------
-# Repeats a search until it has kept all that its claims read, and leaves out the claims for which it cannot.
-
-
 def judged(
     claim: Claim | Eventually, bound: Bound, search: Callable[[Claim | Eventually, Aspects], Verdict]
 ) -> Verdict:
-    """The verdict of the first search that lacks nothing. It is no proof if a claim was left out."""
+    """Repeat a search until it tracks all that its invariants read. It is no proof if one had to be left out."""
     aspects: Aspects = frozenset()
     unjudged: tuple[Unjudged, ...] = ()
     while True:
@@ -391,13 +387,12 @@ def judged(
 
 
 def delivering_all(bound: Bound, aspects: Aspects) -> Bound:
-    """The bound without `skip_ignored`, if a claim would notice messages and timers that stay where they are."""
+    """The bound without `skip_ignored`, if an invariant would notice messages and timers that stay where they are."""
     noticed = bound.network != "set" and aspects & {"at_rest", "timeouts"}
     return replace(bound, skip_ignored=False) if noticed else bound
 
 
 # -- settings that do not go together ----------------------------------------------------------------------------------
-# Which settings of a search go together: the one table of those that do not, each with the reason.
 
 REDUCTIONS = ("symmetry", "partial order")
 ORDERS = ("depth first", "random walks")

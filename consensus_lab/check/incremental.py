@@ -1,4 +1,23 @@
-"""Asks a claim again only if something that it reads has changed. The fuzzer and the search use it."""
+"""Checks all invariants after every change, but evaluates one again only if something that it reads has changed.
+
+An invariant is a function of what it reads: fields of processes, journals, and facts about the run such as the number
+of faults. `RecordedView` notes what that is while the invariant runs, so nobody has to declare it. A summary that
+several invariants use (`kernel.summary`) is a question of its own. An invariant that uses it depends only on its value,
+so the invariant is not asked again when the summary changes from one value to an equal one.
+
+All that any question reads of a run is kept as one integer, the `key` of the run. It has 24 bits for each thing that is
+read: a number for its present value, equal for equal values. An event adds a difference to the key, and that difference
+is remembered for the change from one `Observation` of a node to the next. A question cuts its own part out of the key
+with a mask, and looks up its answer there. So the invariants of Paxos take a third of the fuzzer's time. Asked after
+every step of a `World`, they take seven eighths.
+
+An invariant may read something new at any time. That raises `NewRead`. Then a new key is made, and all invariants are
+asked again.
+
+The fuzzer notes which fields of a process an invariant reads, by showing it a recording subclass. An invariant that may
+compare `type(process)` sees the real process, and counts as one that reads all fields. A search must prove invariants,
+so there every invariant does: see `engine.evaluator`.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +35,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sim.names_used import REVEALING, names_used
 from consensus_lab.sim.world import lacks
 
-# -- what invariants can read ------------------------------------------------------------------------------------------
-# The parts of a run or a state that claims can read, as values that are cheap to compare.
+# -- what invariants can read, as values that are cheap to compare -----------------------------------------------------
 
 Item = tuple[Hashable, Any]
 """A record or a decision, after a key that is the same for equal ones."""
@@ -77,14 +95,14 @@ class InternedSequence:
 
 
 class Observation:
-    """The parts of one node that the claims read, as numbers: see `monitor`."""
+    """The parts of one node that the invariants read, as numbers."""
 
     __slots__ = ("changes", "key", "numbers")
 
     def __init__(self, numbers: tuple[int, ...], key: int) -> None:
         self.numbers = numbers  # one for each `NodeRead` of the node
         self.key = key  # the same numbers, as part of a run's key
-        self.changes: dict[Observation, tuple[int, int]] = {}  # see `ClaimIndex.change`
+        self.changes: dict[Observation, tuple[int, int]] = {}  # see `InvariantIndex.change`
 
 
 class ObservedNode:
@@ -95,7 +113,7 @@ class ObservedNode:
     def __init__(self, address: Address, process: Process | None) -> None:
         self.address = address
         self.process = process
-        self.recorded: Process | None = None  # the same process, as it is shown to claims: see `monitor`
+        self.recorded: Process | None = None  # the same process, as it is shown to invariants
         self.observations: dict[int, Observation] = {}  # by the number of the journal
         self.snapshot: Snapshot | None = None  # only if steps change this object; then it keeps no `observations`
 
@@ -111,7 +129,7 @@ Numbered = InternedSequence | Items
 
 
 class ObservedRun(Protocol):
-    """Everything that claims can read."""
+    """Everything that invariants can read."""
 
     cast: Cast
     states: dict[Address, Any]  # an `ObservedNode` for each
@@ -137,15 +155,16 @@ class ObservedRun(Protocol):
         ...
 
     def aspect_numbers(self) -> tuple[int, ...]:
-        """Numbers for the aspects that belong to no node, in the order of `monitor.ASPECTS`."""
+        """Numbers for the aspects that belong to no node, in the order of ASPECTS."""
         ...
 
 
 # -- processes that change in place ------------------------------------------------------------------------------------
 # Finds out which fields of a process have changed, if steps change the process itself and keep no earlier state.
 #
-# To freeze all fields that claims read would take longer than the step. But most steps change none of them. So a copy
-# of these fields is kept, and compared with them. For a value that cannot change it is enough to see the same object.
+# To freeze all fields that invariants read would take longer than the step. But most steps change none of them. So a
+# copy of these fields is kept, and compared with them. For a value that cannot change it is enough to see the same
+# object.
 #
 # A field that differs needs the number of its new value, and a new copy. Both are slow for a log or a table. But the
 # runs of a campaign change a value in the same few ways, so each value remembers its successors, which are compared
@@ -210,7 +229,7 @@ class Values:
 
 
 class Snapshot:
-    """What the claims have last seen of one node."""
+    """What the invariants have last seen of one node."""
 
     __slots__ = ("_fields", "journal", "may_differ", "names", "numbers", "observation")
 
@@ -245,7 +264,6 @@ class Snapshot:
 
 
 # -- questions ---------------------------------------------------------------------------------------------------------
-# A claim as a question: what it reads of a run, and its answers so far. `monitor` asks it.
 
 Aspect = Literal["decisions", "at_rest", "faults", "undisturbed", "timeouts"]
 """Something that can be read of the whole run, and of no single node."""
@@ -267,7 +285,7 @@ HOLDS = Answer(1, None)
 
 
 class Raised:
-    """The value of a summary that raised: the claims that use it raise the same."""
+    """The value of a summary that raised: the invariants that use it raise the same."""
 
     def __init__(self, error: Exception | Unseen) -> None:
         self.error = error
@@ -282,7 +300,7 @@ class NodeRead(NamedTuple):
 
 
 class Question:
-    """A claim, what was ever read to answer it, and its answers so far."""
+    """An invariant, what was ever read to answer it, and its answers so far."""
 
     def __init__(
         self, ask: Callable[[View], Any], constants: Mapping[Address, frozenset[str]], code: object = None
@@ -300,7 +318,7 @@ class Question:
         self.reset()
 
     def reset(self) -> None:
-        """Delete all cached answers, but keep the list of what the claims read."""
+        """Delete all cached answers, but keep the list of what the invariants read."""
         self.place = -1  # in the order in which questions are asked
         self.mask = 0  # its part of a run's key
         self.reads_more = False  # than was known when it got its mask
@@ -324,11 +342,11 @@ class Question:
         return 1 + max((summary.depth for summary in self.summaries), default=-1)
 
     def answer(self, view: View) -> Answer:
-        """The violation, if the claim does not hold."""
+        """The violation, if the invariant does not hold."""
         violation = self.ask(view)
         return HOLDS if violation is None else Answer(2, violation)
 
-    # -- called while it is asked -------------------------------------------------------------------------------------
+    # -- called while it is asked --------------------------------------------------------------------------------------
 
     def note_process(self, me: Address) -> None:
         """It asks whether this node is up, or for its process."""
@@ -388,7 +406,6 @@ class SummaryQuestion(Question):
 
 
 # -- the layout of the key ---------------------------------------------------------------------------------------------
-# All questions of a campaign, and the layout of the key that says what they see of a run. `monitor` explains it.
 
 ASPECTS: tuple[Aspect, ...] = ("decisions", "at_rest", "faults", "undisturbed", "timeouts")
 WIDTH = 24
@@ -423,11 +440,11 @@ class InvariantIndex:
     def __init__(self, cast: Cast, always: Sequence[Invariant], at_the_end: Sequence[Invariant]) -> None:
         self.cast = cast
         lasting = cast.service.lasting if cast.service else ()
-        self._is_lasting = [claim.name in lasting for claim in always]
+        self._is_lasting = [each.name in lasting for each in always]
         self.constants = {me: constants(type(process)) for me, process in cast.processes.items()}
         self.asked = Question(lambda _: None, self.constants)  # the question that is being answered
-        self._always = [Question(claim.refute, self.constants, claim.check) for claim in always]
-        self._at_the_end = [Question(claim.refute, self.constants, claim.check) for claim in at_the_end]
+        self._always = [Question(each.refute, self.constants, each.check) for each in always]
+        self._at_the_end = [Question(each.refute, self.constants, each.check) for each in at_the_end]
         self._summaries: dict[Hashable, SummaryQuestion] = {}
         self._recorders: dict[Address, type] = {}
         self._observations: dict[Hashable, Observation] = {}
@@ -438,8 +455,8 @@ class InvariantIndex:
         """Forget all answers, and give each thing that is known to be read its field in the key."""
         summaries = sorted(self._summaries.values(), key=lambda question: question.depth)
         self.questions: list[Question] = [*summaries, *self._always, *self._at_the_end]
-        self.claims = len(summaries)  # where the claims begin
-        self.at_the_end = self.claims + len(self._always)  # where the claims about the end begin
+        self.first_invariant = len(summaries)
+        self.at_the_end = self.first_invariant + len(self._always)  # where the goals begin
         self.answers = 0  # that were worked out since
         readers: dict[Hashable, int] = {}
         for place, question in enumerate(self.questions):
@@ -464,7 +481,7 @@ class InvariantIndex:
         self._known = Values(self._number_of)
         self._parts = {me: [self._part(read) for read in reads] for me, reads in self._node_reads.items()}
         for observation in self._observations.values():
-            observation.changes.clear()  # they refer to each other in circles, see `CachedNodes.free`
+            observation.changes.clear()  # they refer to each other in circles, see `NodeEngine.free`
         self._observations.clear()
 
     def _reads_of(self, me: Address) -> list[NodeRead]:
@@ -477,14 +494,14 @@ class InvariantIndex:
         )
 
     def summary(self, summary: Callable[..., Any], about: tuple[Hashable, ...]) -> Question:
-        """The question that has the value of `summary(view, *about)`. All claims that need it share one."""
+        """The question that has the value of `summary(view, *about)`. All invariants that need it share one."""
         question = self._summaries.get((summary, about))
         if question is None:
             question = SummaryQuestion(lambda view: summary(view, *about), self.constants, summary)
             self._summaries[summary, about] = question
         return question
 
-    # -- observing nodes ----------------------------------------------------------------------------------------------
+    # -- observing nodes -----------------------------------------------------------------------------------------------
 
     def observe(self, state: ObservedNode, journal: int) -> Observation:
         """What all questions see of a node in this state, with the journal of this number."""
@@ -574,7 +591,6 @@ def _names(reads: Iterable[NodeRead]) -> list[str]:
 
 
 # -- what a question sees ----------------------------------------------------------------------------------------------
-# The state of a run as it is shown to a claim: it records what the claim reads.
 
 T = TypeVar("T")
 
@@ -694,25 +710,6 @@ class RecordedView:
 
 
 # -- asking ------------------------------------------------------------------------------------------------------------
-# Checks all claims after every change, but evaluates a claim again only if something that it reads has changed.
-#
-# A claim is a function of what it reads: fields of processes, journals, and facts about the run such as the number of
-# faults. `RecordedView` notes what that is while the claim runs, so nobody has to declare it. A summary that several
-# claims use (`kernel.summary`) is a question of its own. A claim that uses it depends only on its value, so the claim
-# is not asked again when the summary changes from one value to an equal one.
-#
-# All that any question reads of a run is kept as one integer, the `key` of the run. It has 24 bits for each thing that
-# is read: a number for its present value, equal for equal values. An event adds a difference to the key, and that
-# difference is remembered for the change from one `Observation` of a node to the next. A question cuts its own part out
-# of the key with a mask, and looks up its answer there. So the claims of Paxos take a third of the fuzzer's time. Asked
-# after every step of a `World`, they take seven eighths.
-#
-# A claim may read something new at any time. That raises `NewRead`. Then a new key is made, and all claims are asked
-# again.
-#
-# The fuzzer notes which fields of a process a claim reads, by showing it a recording subclass. A claim that may compare
-# `type(process)` sees the real process, and counts as one that reads all fields. A search must prove claims, so there
-# every claim does: see `engine.observed_state`.
 
 
 class NewRead(BaseException):
@@ -720,7 +717,7 @@ class NewRead(BaseException):
 
 
 class InvariantViolated(Exception):
-    """A claim does not hold. `repaired`: for a claim about the end, after how many choices all faults were repaired."""
+    """An invariant does not hold. `repaired`: for a goal, after how many choices all faults were repaired."""
 
     def __init__(self, violation: Violation, repaired: int | None = None) -> None:
         super().__init__(str(violation))
@@ -731,8 +728,8 @@ class InvariantViolated(Exception):
 class InvariantMonitor:
     """Keeps the key of one run, and asks the questions whose part of it has changed.
 
-    With `postpones`, the claims that the cast's service calls lasting are asked only by `check_postponed`. Such a claim
-    stays refuted once it is, so one look at the end of a run finds out whether it ever was, though not when.
+    With `postpones`, the invariants that the cast's service calls lasting are asked only by `check_postponed`. Such an
+    invariant stays refuted once it is, so one look at the end of a run finds out whether it ever was, though not when.
     """
 
     def __init__(self, run: ObservedRun, index: InvariantIndex, *, postpones: bool = False) -> None:
@@ -743,11 +740,11 @@ class InvariantMonitor:
         self._begin()
 
     def _begin(self) -> None:
-        """Make the key of the run as it is now. All claims are to be asked."""
+        """Make the key of the run as it is now. All invariants are to be asked."""
         run, index = self.run, self.index
         self.asked = index.urgent if self._postpones else index.always  # the questions that count now, as bits
         self.stale = self.asked  # the questions that see something new, as bits
-        self.missing: dict[int, Violation] = {}  # claims about the end that do not hold now, by place
+        self.missing: dict[int, Violation] = {}  # goals that do not hold now, by place
         numbers = run.aspect_numbers()
         self.was_at_rest = bool(numbers[ASPECTS.index("at_rest")])
         self._answers: list[Answer | None] = [None] * len(index.questions)
@@ -758,7 +755,7 @@ class InvariantMonitor:
     def _observe(self, state: ObservedNode, journal: Numbered) -> Observation:
         return state.observations.get(journal.number) or self.index.observe(state, journal.number)
 
-    # -- what has changed ---------------------------------------------------------------------------------------------
+    # -- what has changed ----------------------------------------------------------------------------------------------
 
     def node_changed(self, me: Address, state: ObservedNode, journal: Numbered) -> None:
         """An event has happened to this node."""
@@ -790,7 +787,7 @@ class InvariantMonitor:
         self.aspect_changed("faults", more)
 
     def expect_the_end(self) -> None:
-        """From now on ask the claims about the end, too."""
+        """From now on ask the goals, too."""
         self._is_ending = True
         self._ask_also(self.index.final)
 
@@ -799,7 +796,7 @@ class InvariantMonitor:
         self.asked |= questions
 
     def unfulfilled(self) -> Violation | None:
-        """The first claim about the end that does not hold now. They are not asked again until the next call."""
+        """The first goal that does not hold now. They are not asked again until the next call."""
         self.expect_the_end()
         self.check()
         self._is_ending = False
@@ -807,17 +804,17 @@ class InvariantMonitor:
         return self.missing[min(self.missing)] if self.missing else None
 
     def check_postponed(self) -> None:
-        """Ask the lasting claims now, and from now on."""
+        """Ask the lasting invariants now, and from now on."""
         self._postpones = False
         self._ask_also(self.index.always)
         self.check()
 
-    # -- what is asked ------------------------------------------------------------------------------------------------
+    # -- what is asked -------------------------------------------------------------------------------------------------
 
     def check(self) -> None:
-        """Ask every question that sees something new. Raises ClaimFailed for a claim that must always hold.
+        """Ask every question that sees something new. Raises InvariantViolated for an invariant that must always hold.
 
-        A run has all that a `View` has. Raises BadInput for a claim that reads more.
+        A run has all that a `View` has. Raises BadInput for an invariant that reads more.
         """
         at_rest = self.run.at_rest
         if at_rest is not self.was_at_rest:
@@ -831,7 +828,7 @@ class InvariantMonitor:
             raise BadInput(f"not judged: {unseen.sentence}") from None
 
     def _begin_again(self) -> None:
-        """A claim has read something new, which has no place in the key."""
+        """An invariant has read something new, which has no place in the key."""
         self.index.rebuild()
         self.run.forget_observations()
         self._begin()
@@ -842,7 +839,7 @@ class InvariantMonitor:
     def ask(self) -> None:
         """Like `check`, for a caller that reports itself to `aspect_changed` whether the run is at rest."""
         index, answers = self.index, self._answers
-        questions, claims, key, stale = index.questions, index.claims, self.key, self.stale & self.asked
+        questions, summaries, key, stale = index.questions, index.first_invariant, self.key, self.stale & self.asked
         self.stale ^= stale
         while stale:
             lowest = stale & -stale
@@ -853,7 +850,7 @@ class InvariantMonitor:
             answer = question.answers.get(part) or self._ask(question, part)
             if answer is not before:
                 answers[place] = answer
-                if place < claims:
+                if place < summaries:
                     unit, readers = index.summary_fields[place]
                     key += unit * (answer.number - before.number if before else answer.number)
                     stale |= readers & self.asked

@@ -1,4 +1,9 @@
-"""Liveness: does every fair run reach a goal? The search looks for runs that get stuck or repeat a cycle for ever."""
+"""Liveness: does every fair run reach a goal? The search looks for runs that get stuck or repeat a cycle for ever.
+
+It stores the graph of all states that have not reached the goal, with one state for all that count as equal, and looks
+for fair cycles in its strongly connected components. A cycle stands for an endless run. It is repeated in a `World`
+three times before it is reported, and is refused if the `World` does not show the same.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +38,7 @@ from consensus_lab.sim.machine import Machine, booted
 from consensus_lab.sim.pickers import deciders
 
 # -- fairness ----------------------------------------------------------------------------------------------------------
-# Fairness: the steps that an endless run must take at some time. Without fairness, no step ever has to happen.
+# The steps that an endless run must take at some time. Without fairness, no step ever has to happen.
 #
 # An obligation is something that a fair run must do at some time if it can do it all the time (weak fairness). A strong
 # obligation must be met even if that is possible only now and then (strong fairness). Obligations are about messages,
@@ -177,9 +182,6 @@ class Freezer:
 
 
 # -- the graph ---------------------------------------------------------------------------------------------------------
-# The graph of a liveness search: the states in which the goal is not reached, and the steps between them.
-#
-# It is explored breadth first, so `trail_to` gives one of the shortest runs to a state.
 
 
 class TakenStep(NamedTuple):
@@ -202,7 +204,7 @@ class Edge(NamedTuple):
 
 
 class Graph:
-    """States by number, in the order in which they were found. The first one is the initial state."""
+    """States by number, from the initial one on. It is explored breadth first, so `trail_to` gives a shortest run."""
 
     def __init__(self, space: Space, quotient: Quotient, reached: Callable[[int], bool]) -> None:
         self.space = space
@@ -218,7 +220,7 @@ class Graph:
         self._moves = cache(lambda node, seen: tuple(space.moves(node, seen)))
         self._find(space.initial, 0)
 
-    # -- exploring ----------------------------------------------------------------------------------------------------
+    # -- exploring -----------------------------------------------------------------------------------------------------
 
     @property
     def frontier(self) -> int:
@@ -269,7 +271,7 @@ class Graph:
         """Whether no node can make progress any more."""
         return self.space.quiescent(self.states[number])
 
-    # -- reading ------------------------------------------------------------------------------------------------------
+    # -- reading -------------------------------------------------------------------------------------------------------
 
     def edges(self, number: int) -> Iterator[Edge]:
         """The steps out of an expanded state that stay in the graph."""
@@ -307,7 +309,7 @@ class Graph:
                     queue.append(edge.to)
         return []
 
-    # -- loops --------------------------------------------------------------------------------------------------------
+    # -- loops ---------------------------------------------------------------------------------------------------------
 
     def components(self, within: Iterable[int] | None = None) -> Iterator[frozenset[int]]:
         """The strongly connected components of these states that contain at least one step."""
@@ -330,14 +332,11 @@ def _back(came: dict[int, Edge], start: int, number: int) -> list[Edge]:
     return way[::-1]
 
 
-# -- strongly connected components -------------------------------------------------------------------------------------
-# Strongly connected components of a graph (Tarjan, Depth-first search and linear graph algorithms, 1972).
-#
-# This implementation does not use recursion, so it works for graphs of millions of states.
-
-
 def tarjan(successors: Sequence[Sequence[int]]) -> Iterator[list[int]]:
-    """The strongly connected components. Successors outside the graph are ignored."""
+    """The strongly connected components (Tarjan, Depth-first search and linear graph algorithms, 1972).
+
+    It does without recursion, so it works for millions of states. Successors outside the graph are ignored.
+    """
     size = len(successors)
     order = array("q", [0]) * size  # when each state was first met, from 1
     low = array("q", [0]) * size
@@ -381,10 +380,6 @@ def _leave(number: int, on_stack: bytearray, stack: list[int]) -> list[int]:
 
 
 # -- fair cycles -------------------------------------------------------------------------------------------------------
-# Finds fair cycles in the graph of a liveness search, and shows them as a run: the steps to the cycle, then the cycle.
-#
-# A cycle stands for an endless run. It is repeated in a `World` three times before it is reported, and is refused if
-# the `World` does not show the same.
 
 LAPS = 3
 """How often a cycle is played before it is reported. Two times are shown."""
@@ -410,7 +405,7 @@ class FairCycleSearch:
         component = min(fair, key=min)
         return min((self._cycle_from(component, start) for start in sorted(component)[:STARTS]), key=len)
 
-    # -- which components are fair ------------------------------------------------------------------------------------
+    # -- which components are fair -------------------------------------------------------------------------------------
 
     def _fair_parts(self, component: frozenset[int]) -> Iterator[frozenset[int]]:
         """The component, if a cycle through all of it is fair; else those of its parts for which that is true."""
@@ -451,7 +446,7 @@ class FairCycleSearch:
     def _done(self, edge: Edge) -> set[Obligation]:
         return set(fulfilled_by(edge.move, self.fairness))
 
-    # -- a way round --------------------------------------------------------------------------------------------------
+    # -- a way round ---------------------------------------------------------------------------------------------------
 
     def _cycle_from(self, component: frozenset[int], start: int) -> tuple[Edge, ...]:
         """A cycle from this state, on which every obligation is met, or cannot be met at some moment."""
@@ -476,7 +471,7 @@ class FairCycleSearch:
         return not pending.isdisjoint(self._met_by(pending, strong, edge))
 
 
-# -- told ------------------------------------------------------------------------------------------------------------
+# -- telling a run that never reaches the goal -------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
@@ -562,9 +557,6 @@ def _higher(cast: Cast, bad_run: BadRun) -> str:
 
 
 # -- the search --------------------------------------------------------------------------------------------------------
-# Searches for a run that never reaches a goal: one that gets stuck, or one that repeats a cycle for ever.
-#
-# The search keeps only states that have not reached the goal. `graph` stores them, and `fair_cycles` finds the cycles.
 
 CLOCK_INTERVAL = 200
 """States expanded before the search looks at the clock again."""
@@ -699,12 +691,11 @@ def extra_bounds(cast: Cast, claim: Eventually) -> str:
     return f"{near}; states that differ only in {words} count as one"
 
 
-# -- a goal for every protocol -----------------------------------------------------------------------------------------
-# A goal for every protocol: all nodes decide. The nodes that must decide are those that do in runs without faults.
-
-
 def everyone_decides(cast: Cast) -> Invariant:
-    """Every node that is up has decided. Raises ValueError if no node decides in a run without faults."""
+    """A goal for every protocol: every node that is up has decided, if it does so in runs without faults.
+
+    Raises ValueError if no node decides in such a run.
+    """
     players = deciders(cast)
     if not players:
         raise ValueError(f"no node of {cast.protocol} decides in a run without faults: name another goal")

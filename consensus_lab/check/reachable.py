@@ -3,9 +3,9 @@
 `explore` searches millions of states and keeps none. This search keeps every world and every step between two, for code
 that needs the whole graph, and can be told which choices are allowed.
 
-Two worlds count as one if nothing that can still happen, and no claim about decisions, can tell them apart. The time,
-the number of steps and serial numbers do not matter. The search ends only if everything that can repeat has a budget:
-timers that are set again, crashes, losses.
+Two worlds count as one if nothing that can still happen, and no invariant about decisions, can tell them apart. The
+time, the number of steps and serial numbers do not matter. The search ends only if everything that can repeat has a
+budget: timers that are set again, crashes, losses.
 """
 
 from __future__ import annotations
@@ -103,7 +103,7 @@ def _spent(left: Counter[str]) -> Hashable:
     return frozenset(left.items())
 
 
-# -- when two worlds are one ------------------------------------------------------------------------------------------
+# -- when two worlds are one -------------------------------------------------------------------------------------------
 
 
 def identity(world: World) -> Hashable:

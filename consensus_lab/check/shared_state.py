@@ -197,7 +197,7 @@ class SharedChanges:
         return names + [name for name, iterator, position in self._iterators if _position(iterator) != position]
 
     def during(self, node: Address, step: Callable[[], T]) -> T:
-        """Take a step of this node. What has changed since the last one, as by a claim, is not its doing."""
+        """Take a step of this node. What has changed since the last one, as by an invariant, is not its doing."""
         if self.found or not self._modules:
             return step()
         if self._changed() or any(cache.cache_info().misses != misses for cache, misses in self._caches):

@@ -138,7 +138,7 @@ def play(cast: Cast, choices: Sequence[Choice]) -> list[WorldStep]:
     return steps
 
 
-# -- causal order ----------------------------------------------------------------------------------------------------
+# -- causal order ------------------------------------------------------------------------------------------------------
 
 
 def in_causal_order(cast: Cast, claim: Claim, steps: list[WorldStep]) -> list[WorldStep]:

@@ -1,4 +1,16 @@
-"""Symmetry reduction: search one of all states that differ only in which of several equal nodes is which."""
+"""Symmetry reduction: search one of all states that differ only in which of several equal nodes is which.
+
+Of the 61.5 million states of TwoPhase with ten resource managers it searches 3,300, in 22 s and 127 MB. Finding the
+representative of a state costs as much as some fifty steps. So this always saves memory, but it saves time only with
+five or six equal nodes, and the user must ask for it.
+
+The result is checked. Invariants are checked in every state of the orbit (in `MOST_SHOWN` of them if there are more;
+then the verdict says so), so an invariant may name a node. Each outcome that the search has relied on is compared with
+the outcome for the node's counterpart. If they differ, the nodes of that family are searched one by one, and the
+verdict says why.
+
+A run that refutes a claim is told from the first step on with its original names. It is one of the shortest.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +44,10 @@ from consensus_lab.sim import Choice
 from consensus_lab.sim.machine import Machine
 
 # -- families of equal nodes -------------------------------------------------------------------------------------------
-# Finds the nodes, and the values, that can change places because a cast treats them the same.
-#
+# Nodes and values can change places if a cast treats them the same.
 # Two participants that differ only in their addresses can. So can two clients of which one requests red and the other
-# blue, if the colours change places with them. This module guesses from the initial states of the cast.
-# `symmetric_search` checks during the search that the rules treat them the same, too.
+# blue, if the colours change places with them. `families` guesses from the initial states of the cast.
+# `SymmetryCheck` checks during the search that the rules treat them the same, too.
 
 Member = tuple[str, ...]
 """An address with the values of the node's requests; or a value alone."""
@@ -101,7 +112,7 @@ def _are_exchangeable(cast: Cast, one: Member, other: Member) -> bool:
 
 
 # -- orbits ------------------------------------------------------------------------------------------------------------
-# Orbits: the states that differ only in which member of a family is which, and the one state that represents them.
+# An orbit is all states that differ only in which member of a family is which. One of them represents it.
 #
 # To rename a state, it is split into a part for each node. Each part is renamed once and the result kept as a number,
 # so renaming a state is an addition.
@@ -209,7 +220,7 @@ class Orbits:
         self._own: list[int] = []
         self._known_to = 0
 
-    # -- renaming -----------------------------------------------------------------------------------------------------
+    # -- renaming ------------------------------------------------------------------------------------------------------
 
     def renaming(self, order: Order) -> Renaming:
         """The renaming in which member `order[n]` takes the n-th place."""
@@ -240,7 +251,7 @@ class Orbits:
                 taken |= mask
         return [state & own for own in self._own]
 
-    # -- who stands for all -------------------------------------------------------------------------------------------
+    # -- who stands for all --------------------------------------------------------------------------------------------
 
     def lowest(self, state: int) -> int:
         """The state that represents the orbit of this one."""
@@ -309,21 +320,9 @@ def anonymised(frozen: Hashable, names: Names) -> Hashable:
 
 
 # -- the search --------------------------------------------------------------------------------------------------------
-# Searches one state of each orbit: of all states that differ only in which of several equal nodes is which.
-#
-# Of the 61.5 million states of TwoPhase with ten resource managers it searches 3,300, in 22 s and 127 MB. Finding the
-# representative of a state costs as much as some fifty steps. So this always saves memory, but it saves time only with
-# five or six equal nodes, and the user must ask for it.
-#
-# The result is checked. Claims are checked in every state of the orbit (in `MOST_SHOWN` of them if there are more; then
-# the verdict says so), so a claim may name a node. Each outcome that the search has relied on is compared with the
-# outcome for the node's counterpart. If they differ, the nodes of that family are searched one by one, and the verdict
-# says why.
-#
-# A run that refutes a claim is told from the first step on with its original names. It is one of the shortest.
 
 MOST_SHOWN = 120
-"""The most states of one orbit in which claims are checked: all of them for up to five equal nodes."""
+"""The most states of one orbit in which invariants are checked: all of them for up to five equal nodes."""
 
 
 class NotSymmetric(Exception):
@@ -409,7 +408,7 @@ class OrbitSearch(Search):
     def __init__(self, orbits: Orbits, judge: StateEvaluator, budget: Budget, tell: Tell) -> None:
         super().__init__(orbits.space, judge, budget, tell)
         self.orbits = orbits
-        self._shown: set[int] = set()  # the visible parts of the states in which claims were checked
+        self._shown: set[int] = set()  # the visible parts of the states in which invariants were checked
         self._likeness = SymmetryCheck(orbits)
         self._renamings = [orbits.renaming(order) for order in orbits.orders(MOST_SHOWN)]
         self._before: dict[int, int | None] = {self.space.initial: None}  # the state from which each was first reached
@@ -445,7 +444,7 @@ class OrbitSearch(Search):
             self._likeness.check()
         return super()._spent()
 
-    # -- trails -------------------------------------------------------------------------------------------------------
+    # -- trails --------------------------------------------------------------------------------------------------------
 
     def _is_settled(self, states: list[int]) -> bool:
         """Whether one of the represented states settles the claim."""
@@ -462,7 +461,7 @@ class OrbitSearch(Search):
         return True
 
     def _not_shown(self, states: list[int]) -> list[int]:
-        """Without the states that look like earlier ones to the claim, unless the claim is about quiescent states."""
+        """Without the states that look like earlier ones, unless the claim is about quiescent states."""
         if self.judge.claim.when_quiescent:
             return states
         fresh = {visible: state for state in states if (visible := self.judge.visible(state)) not in self._shown}
@@ -519,7 +518,7 @@ def search_up_to_symmetry(
 
 
 def among(exchangeable: Sequence[Family]) -> str:
-    """``among p1, p2, p3``; and in how many states of an orbit claims were checked, if not in all."""
+    """``among p1, p2, p3``; and in how many states of an orbit invariants were checked, if not in all."""
     orbit = prod(factorial(len(family)) for family in exchangeable)
     shown = f", with claims checked in {MOST_SHOWN} of {orbit:,} equal states" if orbit > MOST_SHOWN else ""
     return f"among {' and among '.join(map(members_of, exchangeable))}{shown}"

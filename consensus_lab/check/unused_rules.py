@@ -19,6 +19,8 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.language.sentences import in_clauses, tr
 
 FOR_SCREENS = {"displays", "facts", "waits_for", "arrival", "deed"}
+RAN: set[Any] = set()
+"""What of a user's code has run, for verdicts that must not vouch for the rest."""
 
 
 @contextmanager
@@ -64,17 +66,12 @@ def _noting(method: FunctionType, note: Callable[[str], None]) -> Callable[..., 
     return noted
 
 
-# -- rules for timers --------------------------------------------------------------------------------------------------
-# What of a user's code has run, for verdicts that must not vouch for the rest. Its probes add to `RAN`.
-#
-# A search works out what each timer would do even where the bound does not let it fire, because it must know whether
-# the node is blocked. What runs then is held back, and counts only once the timer may really fire.
-
-RAN: set[Any] = set()
-
-
 class RanInTimers(dict[LocalState, set[Any]]):
-    """What is held back, by local state."""
+    """What is held back, by local state.
+
+    A search works out what each timer would do even where the bound does not let it fire, because it must know whether
+    the node is blocked. What runs then is held back, and counts only once the timer may really fire.
+    """
 
     def work_out(self, local: LocalState) -> None:
         """Call this before the first use of `local.firings`."""

@@ -1,7 +1,7 @@
 """The verdict of a search: its result, its bound, and the part that was searched.
 
 There are four: proved within this bound; falsified; not falsified within this budget, which proves nothing; and not
-judged, if a claim reads something that this search cannot keep.
+judged, if an invariant reads something that this search cannot track.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Ruling(Enum):
 
 
 class Unjudged(NamedTuple):
-    """A claim that a search has left out. `why` says what it needs, and how it can be judged."""
+    """An invariant that a search has left out. `why` says what it needs, and how it can be judged."""
 
     name: str
     why: str
@@ -119,4 +119,4 @@ class Falsified(Refusal):
 
 
 class NotProved(Refusal):
-    """A limit ended the search, or a claim was not judged."""
+    """A limit ended the search, or an invariant was not judged."""

@@ -50,7 +50,7 @@ class Copies:
         for sent in self.world.shuffled([each for each in self.kept if each.to in receivers]):
             self.kept.remove(sent)
             self.world.run.arrive(sent)
-            self.world.run.claims.check()
+            self.world.run.monitor.check()
 
     def drop(self):
         self.world.run.inject("loss", Drop, [(each.sender, each.to, each.message) for each in self.kept])

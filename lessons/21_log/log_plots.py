@@ -64,7 +64,7 @@ def restarts(world, servers, times=1):
         for me in servers:
             most = max(0, run.states[me].unwritten - 1)
             run.crash_keeping(me, world.one_of(0, min(1, most), most), False, "crash", microseconds(DAY))
-            run.claims.check()
+            run.monitor.check()
         world.start(servers)
         yield Wait(HOP)
 

@@ -1,9 +1,9 @@
-"""What a search keeps for its claims beyond the nodes, and how it notices that a claim needs more.
+"""What a search tracks for its invariants beyond the nodes, and how it notices that one of them needs more.
 
-Everything that a search keeps makes more states differ. So it begins with the least: processes, journals, and each
-node's own decisions. A view that is asked for more never answers with a substitute. It raises `AspectNotTracked`, and
-the search begins again and keeps that, too. If no search of this kind can keep it, the view raises `kernel.Unseen`,
-and the claim is not judged.
+Every aspect of a run that a search tracks makes more states differ. So it begins with the least: processes, journals,
+and each node's own decisions. A view that is asked for more never answers with a substitute. It raises
+`AspectNotTracked`, and the search begins again and tracks that, too. If no search of this kind can track it, the view
+raises `kernel.Unseen`, and the invariant is not judged.
 
 Two things cannot be noticed when they are read, because the view does return something: the number of timeouts, which
 stops at a limit (`AtLeast`), and `decisions`, which are sorted by node and lack repetitions (`try_other_decisions`).
@@ -24,9 +24,9 @@ from consensus_lab.kernel.invariant import Commute, Unseen
 
 T = TypeVar("T")
 MOST_TIMEOUTS = 32
-"""A search without a bound on timeouts counts them up to this number, if a claim needs it."""
+"""A search without a bound on timeouts counts them up to this number, if an invariant needs it."""
 MOST_ORDERS = 4
-"""After this many different `commute` functions the whole order is kept: a claim may make a new one each time."""
+"""After this many different `commute` functions the whole order is tracked: code may make a new one each time."""
 MOST_INTERLEAVINGS = 720
 """`try_other_decisions` tries every order of the decisions if there are at most so many: those of six nodes."""
 REPETITIONS = (2, 9)
@@ -58,14 +58,14 @@ WHOLE_ORDER = Ordered(never)
 
 
 class AspectNotTracked(BaseException):
-    """A claim reads something that the search did not keep. Only the search sees this: it begins again."""
+    """An invariant reads something that the search did not track. Only the search sees this: it begins again."""
 
     def __init__(self, aspect: Aspect) -> None:
         self.aspect = aspect
 
 
 def orders_in(aspects: Aspects) -> list[Commute]:
-    """The functions that say which decisions may change places, for the claims that read their order."""
+    """The functions that say which decisions may change places, for the invariants that read their order."""
     return [aspect.commute for aspect in aspects if isinstance(aspect, Ordered)]
 
 
@@ -127,7 +127,7 @@ class AtLeast:
 
 
 def is_shipped(check: object) -> bool:
-    """Whether a claim is one of this package, which reads the order between nodes only from the chronicle."""
+    """Whether an invariant is one of this package, which reads the order between nodes only from the chronicle."""
     return str(getattr(check, "__module__", "")).startswith(SHIPPED)
 
 
@@ -153,12 +153,12 @@ def try_other_decisions(
     lacking: Sequence[Aspect],
     depends: Callable[..., bool] = lambda *_: True,
 ) -> None:
-    """Raise AspectNotKept if `question` has another answer when the decisions are repeated or in another order.
+    """Raise AspectNotTracked if `question` has another answer when the decisions are repeated or in another order.
 
-    A `World` has all decisions in the order of time, so a user's claim may count them or compare their places without
-    asking for the chronicle. It is enough that one other sequence changes the answer: whether a run can have it, the
-    next search shows. All orders are tried. Repetitions have no end, so only a few are, and a verdict says so if the
-    search has dropped any (`repeats_left_out`).
+    A `World` has all decisions in the order of time, so a user's invariant may count them or compare their places
+    without asking for the chronicle. It is enough that one other sequence changes the answer: whether a run can have
+    it, the next search shows. All orders are tried. Repetitions have no end, so only a few are, and a verdict says so
+    if the search has dropped any (`repeats_left_out`).
     """
     decisions = list(view.decisions)
     for aspect in lacking:
@@ -176,7 +176,7 @@ def _repeated(decisions: list[Decision]) -> Iterator[list[Decision]]:
 
 
 def _reordered(decisions: list[Decision]) -> Iterator[list[Decision]]:
-    """Every order in which the nodes may have decided this. Raises AspectNotKept if there are too many to try."""
+    """Every order in which the nodes may have decided this. Raises AspectNotTracked if there are too many to try."""
     by_node: dict[Address, list[Decision]] = defaultdict(list)
     for decision in decisions:
         by_node[decision.node].append(decision)
@@ -196,5 +196,5 @@ def _interleavings(lanes: list[list[Decision]]) -> Iterator[list[Decision]]:
 
 
 def repeats_left_out(checks: Iterable[object], dropped: bool) -> str:
-    """A clause for the bound of a search that has dropped a repeated decision which a user's claim might count."""
+    """A clause for the bound of a search that has dropped a repeated decision which a user's invariant might count."""
     return "; a decision that a node repeats counts once" if dropped and not all(map(is_shipped, checks)) else ""

@@ -158,9 +158,6 @@ class Budget:
         return None
 
 
-# -- memory ------------------------------------------------------------------------------------------------------------
-# Measures the memory of this process, if the system supports it.
-
 MEGABYTE = 1_000_000
 _STATUS = Path("/proc/self/statm")
 

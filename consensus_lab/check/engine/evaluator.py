@@ -1,4 +1,9 @@
-"""Checks a claim in the states of a search, once for all states that look the same to it."""
+"""Checks a claim in the states of a search, once for all states that look the same to it.
+
+Of a million states most look the same to an invariant, which sees neither timers nor messages. So it is asked once for
+each visible part of a state. Whether anything is in flight, and how many faults and timeouts there were, belongs to
+that part only if some invariant reads it. A search that learns this late begins again: see `aspects`.
+"""
 
 from __future__ import annotations
 
@@ -36,16 +41,11 @@ from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Vi
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.sim.world import lacks
 
-# -- views -------------------------------------------------------------------------------------------------------------
-# The view that a claim has of a state: a kernel `View` made from local states.
-#
-# Of a million states most look the same to a claim, which sees neither timers nor messages. So it is asked once for
-# each visible part of a state. Whether anything is in flight, and how many faults and timeouts there were, belongs to
-# that part only if some claim reads it. A search that learns this late begins again: see `kept`.
+# -- views of a state --------------------------------------------------------------------------------------------------
 
 T = TypeVar("T")
 Sees = Callable[[Process], object]
-"""The part of a process that the claims read, as a value: see `explore`."""
+"""The part of a process that the invariants read, as a value: see `explore`."""
 LOCAL_MASK = (1 << LOCAL_BITS) - 1
 NOT_IN_A_SET: dict[Aspect, str] = {
     "at_rest": "the messages in flight, which a set network does not keep",
@@ -54,10 +54,10 @@ NOT_IN_A_SET: dict[Aspect, str] = {
 
 
 class StateView:
-    """The view that claims have of one state (a kernel `View`).
+    """The view that invariants have of one state (a kernel `View`).
 
     Without a decision order, the decisions of each node are in its own order, node after node in the cast's order, and
-    the same decision twice in a row counts once, unless a claim can tell the difference.
+    the same decision twice in a row counts once, unless an invariant can tell the difference.
     """
 
     def __init__(self, viewer: StateViewer, visible: int, locals_: Sequence[LocalState]) -> None:
@@ -140,7 +140,7 @@ class StateView:
 
 
 class StateViewer:
-    """Makes views of states. `aspects`: what claims are known to read besides the nodes."""
+    """Makes views of states. `aspects`: what invariants are known to read besides the nodes."""
 
     def __init__(self, space: Space, aspects: Aspects, sees: Sees | None = None, *, has_journals: bool = True) -> None:
         self.has_journals = has_journals
@@ -166,7 +166,7 @@ class StateViewer:
         self.forget_looks()
 
     def forget_looks(self) -> None:
-        """Claims read more than was known.
+        """Invariants read more than was known.
 
         The answers so far stay right: an answer depends only on what was read for it. But a part that was
         `representative` for a state need not be any more, so what was worked out with it must be asked again.
@@ -176,14 +176,14 @@ class StateViewer:
         self._numbers = [{} for _ in self.nodes]
 
     def ask(self, aspect: Aspect) -> None:
-        """Note that a claim reads this. Raises AspectNotKept if it is not kept, and Unseen if it cannot be."""
+        """Note that an invariant reads this. Raises AspectNotTracked, or Unseen if no search could track it."""
         if aspect in NOT_IN_A_SET and self.space.bound.network == "set":
             raise Unseen(NOT_IN_A_SET[aspect], "leave out --network set")
         if aspect not in self.aspects:
             raise AspectNotTracked(aspect)
 
     def visible(self, state: int) -> int:
-        """The part of this state that claims can see, as a number."""
+        """The part of this state that invariants can see, as a number."""
         resting = "at_rest" in self.aspects and not state & self.space.network.mask
         return state & self.mask | (RESTING if resting else 0)
 
@@ -204,7 +204,7 @@ class StateViewer:
         return mask
 
     def representative(self, visible: int, *nodes: int) -> int:
-        """The first known visible part that looks the same to claims. With `nodes`: of these nodes only."""
+        """The first known visible part that looks the same to invariants. With `nodes`: of these nodes only."""
         for node in nodes or range(len(self.nodes)):
             index = (visible >> self.nodes[node][1]) & LOCAL_MASK
             first = self._representatives[node]
@@ -219,12 +219,12 @@ class StateViewer:
         while len(self._representatives[node]) <= index:
             local, version = known[len(self._representatives[node])], self.version
             look = self._visible_of(local)
-            if version == self.version:  # otherwise the claims have just read more, and this begins again
+            if version == self.version:  # otherwise the invariants have just read more, and this begins again
                 self._representatives[node].append(self._numbers[node].setdefault(look, local.index))
         return self._representatives[node][index]
 
     def _visible_of(self, local: LocalState) -> Hashable:
-        """Everything that claims can see of a local state. Of its process: only what `sees` returns, if it is given."""
+        """All that invariants can see of a local state. Of its process: only what `sees` returns, if it is given."""
         waits = "at_rest" in self.aspects and bool(local.machine.unwritten)
         if self.look:
             return self.look(local), waits
@@ -238,7 +238,7 @@ class StateViewer:
         return StateView(self, visible, self.locals_of(visible))
 
     def answer(self, visible: int, question: Callable[[Any], bool], code: object) -> bool:
-        """Ask about this visible part. `code`: the claim's own function behind `question`."""
+        """Ask about this visible part. `code`: the invariant's own function behind `question`."""
         view = self.view_of(visible)
         answer = question(view)
         if view.read_decisions and not is_shipped(code):
@@ -254,7 +254,7 @@ class StateViewer:
 
 
 class StateEvaluator:
-    """Checks one claim. Raises AspectNotKept if the claim reads something that the search does not track."""
+    """Checks one claim. Raises AspectNotTracked if it reads something that the search does not track."""
 
     def __init__(
         self,
@@ -266,7 +266,7 @@ class StateEvaluator:
         *,
         learns: bool = False,
     ) -> None:
-        """`learns`: ask once about states that the claim cannot tell apart. Not for searches that call `visible`."""
+        """`learns`: ask once about states that no invariant can tell apart. Not for searches that call `visible`."""
         self.space = space
         self.claim = claim
         self.prune = prune
@@ -280,20 +280,20 @@ class StateEvaluator:
 
     @property
     def mask(self) -> int:
-        """The part of a state that claims can see."""
+        """The part of a state that invariants can see."""
         return self.viewer.mask
 
     @property
     def shows_rest(self) -> bool:
-        """Whether claims read, too, if anything is in flight."""
+        """Whether invariants read, too, if anything is in flight."""
         return "at_rest" in self.viewer.aspects
 
     def representative(self, visible: int, *nodes: int) -> int:
-        """The first known visible part that looks the same to claims. With `nodes`: of these nodes only."""
+        """The first known visible part that looks the same to invariants. With `nodes`: of these nodes only."""
         return self.viewer.representative(visible, *nodes)
 
     def visible(self, state: int) -> int:
-        """The part of this state that claims can see, for all states that look the same."""
+        """The part of this state that invariants can see, for all states that look the same."""
         return self.viewer.representative(self.viewer.visible(state))
 
     def settles(self, visible: int) -> bool:
@@ -318,7 +318,7 @@ class StateEvaluator:
 
     @property
     def version(self) -> int:
-        """Changes when the claim reads something new. Then states that looked the same may not do so any more."""
+        """Changes when the invariant reads something new. Then states that looked the same may not do so any more."""
         return self.viewer.version
 
     def decides(self, state: int) -> bool:
@@ -349,38 +349,42 @@ class StateEvaluator:
 
 
 # -- from one state to the next ----------------------------------------------------------------------------------------
-# The states of a search, one after the other, for `incremental.monitor`: only what differs from the last one is new.
+# The states of a search, one after the other, for `incremental`: only what differs from the last one is new.
 #
 # States that a search finds together mostly differ in one or two nodes. So most questions keep their answers from one
 # state to the next.
 #
-# Most states need not be looked at at all. What claims want to know of a node is often a summary of this node alone,
-# such as the votes on its disk, and many local states have equal ones. `ObservedState.look` tells which. Of 127,000
-# states of Paxos, its 13 claims can tell 5 apart.
+# Most states need not be looked at at all. What invariants want to know of a node is often a summary of this node
+# alone, such as the votes on its disk, and many local states have equal ones. `ObservedState.look` tells which. Of
+# 127,000 states of Paxos, its 13 invariants can tell 5 apart.
 
 
 class ProvableIndex(InvariantIndex):
-    """Shows claims the real processes, and compares all fields of those that they look up."""
+    """Shows invariants the real processes, and compares all fields of those that they look up."""
 
-    def __init__(self, cast: Cast, claims: Sequence[Invariant], lacking: Sequence[Aspect] = ()) -> None:
+    def __init__(self, cast: Cast, invariants: Sequence[Invariant], lacking: Sequence[Aspect] = ()) -> None:
         """`lacking`: what the decisions of a state lack."""
         self._processes: dict[int, int] = {}  # by id, equal for equal ones. The search never lets go of a process
         self._frozen: dict[Hashable, int] = {}
-        super().__init__(cast, (), claims)
-        for claim, question in zip(claims, self._at_the_end, strict=True):
-            if lacking and not is_shipped(claim.check):
-                question.ask = partial(self._refute, claim, question, lacking)
+        super().__init__(cast, (), invariants)
+        for invariant, question in zip(invariants, self._at_the_end, strict=True):
+            if lacking and not is_shipped(invariant.check):
+                question.ask = partial(self._refute, invariant, question, lacking)
 
-    def _refute(self, claim: Invariant, question: Question, lacking: Sequence[Aspect], view: View) -> Violation | None:
-        """Ask a user's claim, and make sure that its answer does not depend on what the decisions lack."""
+    def _refute(
+        self, invariant: Invariant, question: Question, lacking: Sequence[Aspect], view: View
+    ) -> Violation | None:
+        """Ask a user's invariant, and make sure that its answer does not depend on what the decisions lack."""
 
         def depends(summary: Callable[..., Any], about: tuple[Hashable, ...]) -> bool:
             view.derive(summary, *about)  # what a summary reads is known only when it has run
             return self.summary(summary, about).reads_decisions
 
-        violation = claim.refute(view)
+        violation = invariant.refute(view)
         if question.reads_decisions:
-            try_other_decisions(view, lambda other: claim.refute(other) is None, violation is None, lacking, depends)
+            try_other_decisions(
+                view, lambda other: invariant.refute(other) is None, violation is None, lacking, depends
+            )
         return violation
 
     def shown(self, state: ObservedNode, question: Question) -> Process:
@@ -408,7 +412,7 @@ class ProvableIndex(InvariantIndex):
         used = {read for question in self.questions if question not in alone for read in question.reads}
         return Look(
             asked,
-            [question.place for question in alone if question in used or question.place >= self.claims],
+            [question.place for question in alone if question in used or question.place >= self.first_invariant],
             [place for place, read in enumerate(self._node_reads[me]) if read in used],
         )
 
@@ -417,7 +421,7 @@ class Look(NamedTuple):
     """What tells local states of one node apart: answers about this node alone, and what other questions read of it."""
 
     asked: int  # the questions about this node alone, as bits
-    answers: list[int]  # the places of those that are claims, or that other questions use
+    answers: list[int]  # the places of those that are invariants, or that other questions use
     reads: list[int]  # places in the numbers of an `Observation`
 
 
@@ -437,7 +441,7 @@ class StateMonitor(InvariantMonitor):
         return self.run.view.chronicle_up_to(commute)
 
     def look_at(self, me: Address, look: Look) -> Hashable:
-        """What the claims can tell of this node."""
+        """What the invariants can tell of this node."""
         every, self.asked = self.asked, look.asked
         try:
             self.ask()
@@ -455,12 +459,12 @@ class StateMonitor(InvariantMonitor):
 
 
 class ObservedState:
-    """The view that claims have of one state of a search. `move_to` changes it to another state."""
+    """What the monitor sees of one state of a search. `_move_to` changes it to another state."""
 
-    def __init__(self, viewer: StateViewer, claims: Sequence[Invariant]) -> None:
+    def __init__(self, viewer: StateViewer, invariants: Sequence[Invariant]) -> None:
         self.cast: Cast = viewer.space.cast
         self._viewer = viewer
-        self._index = ProvableIndex(self.cast, claims, viewer.space.lacking)
+        self._index = ProvableIndex(self.cast, invariants, viewer.space.lacking)
         self._numbers: dict[Hashable, int] = {}  # of journals and decisions
         self._nodes: dict[LocalState, tuple[ObservedNode, Items, int]] = {}  # with the number of the node's decisions
         self._visible = 0
@@ -471,11 +475,11 @@ class ObservedState:
         self._aspects: tuple[int, ...] = ()
 
     def violates(self, visible: int) -> bool:
-        """Whether one of the claims does not hold in the state with this visible part."""
+        """Whether one of the invariants does not hold in the state with this visible part."""
         return self._answered(partial(self._violates, visible))
 
     def look(self, local: LocalState) -> Hashable:
-        """The same value for two local states of a node if the claims, as far as they are known, cannot differ."""
+        """The same value for two local states of a node if the invariants, as far as they are known, cannot differ."""
         return self._answered(partial(self._look, local))
 
     def _answered(self, ask: Callable[[], T]) -> T:
@@ -552,10 +556,10 @@ class ObservedState:
         key = (me, what, tuple(map(freeze_message, items)))
         return self._numbers.setdefault(key, len(self._numbers) + 1)
 
-    # -- what claims read besides the nodes ---------------------------------------------------------------------------
+    # -- what invariants read besides the nodes ------------------------------------------------------------------------
 
     def aspect_numbers(self) -> tuple[int, ...]:
-        """Numbers for the aspects that belong to no node: 0 for those that no claim has read yet."""
+        """Numbers for the aspects that belong to no node: 0 for those that no invariant has read yet."""
         order = self._viewer.space.decision_order
         decided = order.field.read(self._visible) if order else tuple(self._decided.values())
         decisions = self._numbers.setdefault(("decisions", decided), len(self._numbers) + 1)

@@ -92,7 +92,7 @@ KINDS = ("firings", "syncs", "crashes", "recoveries", "wipes")
 
 
 class LocalState:
-    """One node at one moment, with everything that its future and the claims depend on."""
+    """One node at one moment, with everything that its future and the invariants depend on."""
 
     def __init__(self, index: int, me: Address, machine: Machine, decided: tuple[Any, ...], owner: LocalStates) -> None:
         self.index = index
@@ -317,8 +317,6 @@ def freeze_owed(machine: Machine) -> tuple[Hashable, ...]:
 
 
 # -- rules that are not deterministic ----------------------------------------------------------------------------------
-# Finds rules of the user that do not do the same again for the same message in the same state.
-#
 # A rule may use random numbers, a clock, or a counter outside its object. Then a search, which runs each step once and
 # remembers the outcome, proves nothing. So the first steps of each class that does not belong to this package are taken
 # twice. Reading the code finds more (see `check.lint`), but not what a rule calls elsewhere.

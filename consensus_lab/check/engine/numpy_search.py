@@ -1,14 +1,14 @@
 """Breadth-first search by whole levels, in numpy arrays, for spaces of millions of states.
 
-It finds what `search.Search` finds, with the same counts. A state is a row of numbers (see `numpy_states`), and is
+It finds what `search.Search` finds, with the same counts. A state is a row of numbers, and is
 recognised by a fingerprint of 63 bits; only new states get a row. Two states can have the same fingerprint, and then
 the second one is missed. The verdict states the probability.
 
-With several workers, threads share the work on arrays (`threads`), and forked helpers share the claims
-(`helper_processes`). Each level has the same states as with one worker. Rules run, and new moves are found, in the
-calling thread only, because each new local state needs a number that the whole search agrees on. To split the states
-among processes instead would not help much: each half of the states of Paxos, ZAB or two-phase commit contains two
-thirds or more of all local states, so both processes would run most of the rules.
+With several workers, threads share the work on arrays, and forked helpers share the invariants (see `parallel`). Each
+level has the same states as with one worker. Rules run, and new moves are found, in the calling thread only, because
+each new local state needs a number that the whole search agrees on. To split the states among processes instead would
+not help much: each half of the states of Paxos, ZAB or two-phase commit contains two thirds or more of all local
+states, so both processes would run most of the rules.
 """
 
 from __future__ import annotations
@@ -183,9 +183,8 @@ class Columns:
 
 
 # -- moves -------------------------------------------------------------------------------------------------------------
-# The moves out of rows of numbers. What a move adds to a state is its effect, and equal effects share a number.
-#
-# There are few effects: a thousand serve a million states.
+# What a move adds to a state is its effect, and equal effects share a number. There are few effects: a thousand serve a
+# million states.
 
 Result = TypeVar("Result")
 
@@ -364,7 +363,7 @@ class MoveEffects:
             acting |= np.array([column.parts[number] in memo.acting for number in seen.tolist()], np.bool_)[rows]
         return np.flatnonzero(~acting)
 
-    # -- finding ------------------------------------------------------------------------------------------------------
+    # -- finding -------------------------------------------------------------------------------------------------------
 
     def _find(self, node: int, seen: int) -> tuple[int, list[int]]:
         known = self._plain[node]
@@ -404,8 +403,7 @@ class MoveEffects:
         return [*added, self.columns.all[-1].addition(effect.decided)] if self.space.decision_order else added
 
 
-# -- invariants --------------------------------------------------------------------------------------------------------
-# Checks a claim in states that are rows of numbers, once for all rows that look the same to it.
+# -- invariants, judged once for all rows that look the same to them ---------------------------------------------------
 
 Answers = NDArray[np.bool_]
 Question = Callable[[int], bool]
@@ -415,19 +413,19 @@ RESTING_KEY = np.uint64(0x5851F42D4C957F2D)
 
 
 class VisibleParts:
-    """What a claim sees of each part of one node's column, as far as its reads are known."""
+    """What an invariant sees of each part of one node's column, as far as its reads are known."""
 
     def __init__(self, node: int, parts: list[int], judge: StateEvaluator, ages: dict[tuple[int, int], int]) -> None:
         self._node = node
         self._parts = parts
         self._judge = judge
         self._ages = ages
-        self._known: dict[int, tuple[int, int, int]] = {}  # the three values below, by the part under the claim's mask
+        self._known: dict[int, tuple[int, int, int]] = {}  # the three values below, by the visible part
         self.shown: list[int] = []  # by the number of the part
         self.keys, self.ages = GrowingArray(np.uint64), GrowingArray()
 
     def update(self) -> None:
-        """Look at the parts that are new. This runs claims, so it belongs in the calling thread."""
+        """Look at the parts that are new. This runs invariants, so it belongs in the calling thread."""
         known, mask = self._known, self._judge.mask
         new = [known.get(part & mask) or self._look_at(part & mask) for part in self._parts[len(self.shown) :]]
         if new:
@@ -455,7 +453,7 @@ class RowEvaluator:
         self._begin()
 
     def _begin(self) -> None:
-        """Forget all keys, which depend on what the claim is known to read."""
+        """Forget all keys, which depend on what the invariant is known to read."""
         ages: dict[tuple[int, int], int] = {}  # the later a node first looked like this, the lower
         nodes = enumerate(self._columns.nodes)
         self._version = self._judge.version
@@ -497,7 +495,7 @@ class RowEvaluator:
         return np.asarray(answers == 1, np.bool_)
 
     def _resting(self, columns: list[Numbers]) -> Answers:
-        """For each row, whether claims see that nothing is in flight."""
+        """For each row, whether invariants see that nothing is in flight."""
         if not self._judge.shows_rest:
             return np.zeros(len(columns[0]), np.bool_)
         flying = [note.of(numbers) for numbers, note in zip(columns, self._flying, strict=False)]
@@ -525,7 +523,7 @@ class RowEvaluator:
         return self._helpers[question]
 
     def _answer(self, question: Question, visible: int) -> bool:
-        """A helper must notice an order of decisions that it does not know before a claim can catch the error."""
+        """A helper must notice an order of decisions that it does not know before an invariant can catch the error."""
         if self._columns.space.decision_order:
             self._columns.space.decision_order.decisions(visible)
         return question(visible)
@@ -716,7 +714,7 @@ class LevelSearch(LimitedSearch):
         root, trail = self._trail_to(level, index, int(rows[index]), len(self._links) - 1)
         self.found = Found(state, (*trail, broken.choice), broken.failure, root)
 
-    # -- trails -------------------------------------------------------------------------------------------------------
+    # -- trails --------------------------------------------------------------------------------------------------------
 
     def _trail_to(self, level: Level, index: int, row: int, length: int) -> tuple[int, tuple[Choice, ...]]:
         """The state in which the search began, and the choices from there to this state.

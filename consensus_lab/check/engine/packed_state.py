@@ -20,7 +20,7 @@ from consensus_lab.kernel.invariant import Commute
 Value = TypeVar("Value")
 
 RESTING = 1
-"""Bit 0 belongs to no field. What a claim sees of a state has it set if nothing is in flight (see `state_view`)."""
+"""Bit 0 belongs to no field. What an invariant sees of a state has it set if nothing is in flight (see `evaluator`)."""
 
 
 class Field(NamedTuple):
@@ -57,7 +57,7 @@ class CachedByPart(dict[int, Value]):
 
 
 # -- bag and set networks ----------------------------------------------------------------------------------------------
-# Messages in flight, as fields of a state: counted on a bag network, marked on a set network. See also `fifo_links`.
+# Messages in flight are counted on a bag network, marked on a set network.
 #
 # Each kind of network says which messages can arrive at a node, and what it adds to the state when a node takes one and
 # sends others. For that it reads only the part of the state that the node sees.
@@ -265,8 +265,6 @@ class Set(Bag):
 
 
 # -- FIFO links --------------------------------------------------------------------------------------------------------
-# Messages in flight on FIFO links, as fields of a state: one number for the contents of each link.
-#
 # A step changes the connections of its node with several others, and each of them independently of the rest. So the
 # effect of a step is worked out for each connection alone, and these are added. A node sees many more
 # combinations of contents than one connection has.
@@ -438,7 +436,7 @@ def _together(seen: int, connections: tuple[ConnectionChanges, ...], delta: int 
 
 
 # -- the order of decisions --------------------------------------------------------------------------------------------
-# The order in which different nodes decided, as a number in a state. It is kept only if a claim needs it.
+# The order in which different nodes decided, as a number in a state. It is tracked only if an invariant needs it.
 #
 # Two decisions that commute may change places. Of all sequences that arise in this way one represents the others: the
 # normal form of a trace (Mazurkiewicz, 1977; Anisimov and Knuth, 1979). If no decisions commute, it is the real order.

@@ -1,9 +1,4 @@
-"""Spreads work on numpy arrays over several cores.
-
-numpy lets other threads run while it works on an array, so threads are enough for this, and they share all tables of
-the search. It pays only for long arrays: between two calls of numpy a thread must wait for its turn in the interpreter.
-The results come in the order of the work, so they do not depend on the number of threads.
-"""
+"""Shares one search among several cores: threads for its arrays, and forked processes for its invariants."""
 
 from __future__ import annotations
 
@@ -29,7 +24,12 @@ SHORTEST = 16_000
 
 
 class Threads:
-    """The calling thread, and up to `count` - 1 others, which start when they are first needed."""
+    """The calling thread, and up to `count` - 1 others, which start when they are first needed.
+
+    numpy lets other threads run while it works on an array, so threads are enough for this, and they share all tables
+    of the search. It pays only for long arrays: between two calls of numpy a thread must wait for its turn in the
+    interpreter. The results come in the order of the work, so they do not depend on the number of threads.
+    """
 
     def __init__(self, count: int = 1) -> None:
         self.count = count
@@ -65,11 +65,9 @@ class Threads:
 
 
 # -- helper processes --------------------------------------------------------------------------------------------------
-# Answers many questions with yes or no on several cores, in forked copies of this process.
-#
-# Claims are Python code, which threads cannot run side by side. A forked helper knows all that the search knew at the
-# fork. It gets questions through a pipe, and writes the answers into shared memory. Helpers take turns from the end of
-# the list, and this process begins at its start.
+# Invariants are Python code, which threads cannot run side by side. A forked helper knows all that the search knew at
+# the fork. It gets questions through a pipe, and writes the answers into shared memory. Helpers take turns from the end
+# of the list, and this process begins at its start.
 #
 # A helper only saves time: this process answers every question itself that is still open when it gets there. So it
 # never waits for an answer, and a helper can simply pass over a question. It does that if the question raises an
@@ -81,13 +79,13 @@ START = 0.05
 START_PER_BYTE = 1e-9
 """Seconds that new helpers must be able to save. After a fork, the first write to each page of memory is slow."""
 SHARE = 0.1
-"""And this part of all time since the last fork: the slow writes would cost more where claims matter less."""
+"""And this part of all time since the last fork: the slow writes would cost more where invariants matter less."""
 FEWEST = 64
 """Fewer questions are not worth a message to a helper."""
 MOST = 1 << 18
 """Questions that are open at a time."""
 PATIENCE = 60
-"""Seconds after which a busy helper ends by itself, in case the search was killed while a claim runs for ever."""
+"""Seconds after which a busy helper ends by itself, in case the search was killed while an invariant runs for ever."""
 
 
 class Helpers:

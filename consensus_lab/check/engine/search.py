@@ -31,7 +31,7 @@ INTERRUPT = "an interrupt"
 CHUNK = 1_000
 """States expanded before the search looks at the clock again."""
 LONGEST_CHUNK = 0.2
-"""Seconds after which it should look at the clock, also where claims or rules are slow. So a search ends within a
+"""Seconds after which it should look at the clock, also where invariants or rules are slow. So a search ends within a
 second of its limit, even if a chunk takes several times as long as the one before.
 """
 
@@ -288,7 +288,7 @@ class Search(LimitedSearch):
         root, trail = self.trail_to(state)
         self.found = Found(state, (*trail, broken.choice), broken.failure, root)
 
-    # -- trails -------------------------------------------------------------------------------------------------------
+    # -- trails --------------------------------------------------------------------------------------------------------
 
     def trail_to(self, state: int) -> tuple[int, tuple[Choice, ...]]:
         """The state in which the search began, and the choices from there to this state."""
@@ -322,8 +322,6 @@ class Search(LimitedSearch):
 
 
 # -- depth first, and random walks -------------------------------------------------------------------------------------
-# Other search orders: depth first, and random walks.
-#
 # Breadth-first search finds the shortest run, but only after all shorter ones. These orders go far at once, and so find
 # among few states what shows only after many steps; the run that they find can be long. Depth-first search ends, and
 # then proves the claim. Random walks prove nothing.

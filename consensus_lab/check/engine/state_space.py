@@ -35,8 +35,6 @@ from consensus_lab.kernel.invariant import Commute
 from consensus_lab.sim import Choice, Cut, Deliver, Drop, Duplicate, Fire, Heal, Reset, Submit, Sync, World
 
 # -- cached moves ------------------------------------------------------------------------------------------------------
-# Caches what the moves of a node add to a state, by the part of the state that the node sees.
-#
 # A search meets millions of states, but each node sees only few different parts of them. Nodes that together see few
 # different things are looked up together (`Groups`). The moves for a new part are put together from pieces that are
 # known already: from the moves for each single message (`PerMessageMemo`), or from the effects on each FIFO connection
@@ -293,7 +291,7 @@ HISTORY_BITS = 32
 
 
 class Past(NamedTuple):
-    """The faults and decisions before the search. They do not count for the bound, but claims see them."""
+    """The faults and decisions before the search. They do not count for the bound, but invariants see them."""
 
     faults: int = 0
     timeouts: int = 0
@@ -313,7 +311,7 @@ class Space:
         commute: Commute | None = None,
         freeze: Freezer | None = None,
     ) -> None:
-        """`aspects`: what to keep for the claims. `commute`: the user's word on which order all claims need."""
+        """`aspects`: what to track for the invariants. `commute`: the user's word on which order all invariants need."""
         self.cast = cast
         self.bound = bound
         self._ran = RanInTimers()
@@ -358,7 +356,7 @@ class Space:
         """A field that counts up to `most` and that all nodes see; None if there is nothing to count."""
         return self._field(most.bit_length(), *self.cast.addresses) if most else None
 
-    # -- reading and writing states -----------------------------------------------------------------------------------
+    # -- reading and writing states ------------------------------------------------------------------------------------
 
     def local(self, address: Address, state: int) -> LocalState:
         """The local state of one node."""
@@ -381,7 +379,7 @@ class Space:
             state += self.decision_order.change(0, self.decision_order.numbers_of(world.decisions))
         return state + sum(self.cuts[link].unit for link, _ in world.network.cuts)
 
-    # -- moves --------------------------------------------------------------------------------------------------------
+    # -- moves ---------------------------------------------------------------------------------------------------------
 
     def _memo(self, node: int) -> NodeMemo:
         """The cache for a node's moves. It puts them together from pieces if the messages do not affect each other."""
@@ -539,12 +537,12 @@ class Space:
         return still
 
     def timers_may_fire(self, state: int, nodes: Iterable[Address]) -> None:
-        """Count the rules for their timers as run, if the bound has a timeout left: see `what_ran`."""
+        """Count the rules for their timers as run, if the bound has a timeout left: see `unused_rules`."""
         for me in nodes if self._ran else ():
             if self.bound.timeouts is None or (self.timeouts and self.timeouts.read(state) < self.most_timeouts):
                 self._ran.fire(self.local(me, state))
 
-    # -- quiet --------------------------------------------------------------------------------------------------------
+    # -- quiet ---------------------------------------------------------------------------------------------------------
 
     def quiescent(self, state: int) -> bool:
         """Whether the nodes can make no more progress, unless a fault happens or is repaired.

@@ -1,18 +1,17 @@
-"""The fuzzer: runs a cast many times with random latencies, timers and faults, and checks its claims after every event.
+"""The fuzzer: runs a cast many times with random latencies, timers and faults, and checks its invariants throughout.
 
-`consensus_lab.check.explore` searches all runs of a small cast, so it can prove a claim. The fuzzer tries some runs of
-a large cast: it can only refute one. Its modules, from the bottom up:
+`consensus_lab.check.explore` searches all runs of a small cast, so it can prove that an invariant holds. The fuzzer
+tries some runs of a large cast: it can only refute one. Its modules, from the bottom up:
 
-- `events`, `nodes`: what can happen to a node, and what it does then. `cached_nodes` remembers that;
-  `in_place` does without copies where steps do not repeat.
-- `check.incremental`: when a claim must be checked again.
+- `nodes`: what can happen to a node, and what it does then.
+- `check.incremental`: when an invariant must be checked again.
 - `fault_profile`: which faults a seed has, and how often.
-- `agenda`, `simulation`, `network`, `faults`: one run.
+- `simulation`, `faults`: one run.
 - `schedules`, `aimed`, `phases`: a run with faults that react to the servers, after which progress is demanded.
-- `plots`, `directed`: chains of faults, for any cast or from a grader.
+- `plots`: chains of faults, for any cast or from a grader.
 - `campaign`: many runs, until one fails.
 - `storms`: many runs of an exercise, with the faults that it states.
-- `replay`, `shortening`, `stalls`, `report`: make the run that failed short, and describe it.
+- `shortening`, `retelling`, `counterexample`, `report`: make the run that failed short, and describe it.
 """
 
 from consensus_lab.check.fuzz.campaign import Campaign, Failure, Statistics

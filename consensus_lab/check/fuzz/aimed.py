@@ -10,7 +10,7 @@ one kind of mistake in any protocol with a leader. A *starter* is a server that 
 candidate does. A *winner* is one that another server's message makes write, and that then sends to several: it has just
 become leader, or has begun the next phase. The sender of that message is its *voter*.
 
-A reaction is scheduled for the same microsecond instead of done at once. So the claims are checked between the step
+A reaction is scheduled for the same microsecond instead of done at once. So the invariants are checked between the step
 and the fault, and the messages of the step are already in flight.
 """
 
@@ -63,8 +63,8 @@ class Nemesis:
         """A node has taken a step."""
         is_news = step.activity or step.decided or step.written
         if me in self._clients:
-            if step.decided and self._answers_in(step) and (sender := self._server_behind(event)):
-                self._may_isolate(sender, "cut-answerer")
+            if is_news and self._answers_in(step) and isinstance(event, Delivery) and event.sender not in self._clients:
+                self._may_isolate(event.sender, "cut-answerer")
             return
         if is_news:
             self._strike_simply(me, event, step)
@@ -77,10 +77,7 @@ class Nemesis:
         service = self.run.cast.service
         return [decision.value for _, decision in step.decided if service is None or service.is_answer(decision)]
 
-    def _server_behind(self, event: Event) -> Address | None:
-        return event.sender if isinstance(event, Delivery) and event.sender not in self._clients else None
-
-    # -- simple faults ------------------------------------------------------------------------------------------------
+    # -- simple faults -------------------------------------------------------------------------------------------------
 
     def _strike_simply(self, me: Address, event: Event, step: Step) -> None:
         if (not self.run.cast.clients and self._answers_in(step)) or (step.activity and step.activity.answers):
@@ -115,7 +112,7 @@ class Nemesis:
             arrived = run.profile.latency[-1] if isinstance(run, ConnectionRun) else 0  # else the crash loses them
             run.schedule(self.crash, (me, "crash-sender"), arrived * run.below(3))
 
-    # -- combined faults ----------------------------------------------------------------------------------------------
+    # -- combined faults -----------------------------------------------------------------------------------------------
 
     def _strike_combined(self, me: Address, event: Event, step: Step) -> None:
         run = self.run
@@ -183,7 +180,7 @@ class Nemesis:
             self._has_gap = me if run.below(3) else None
             run.schedule(self.reset, (me, receivers, "reset-writer"), 0)
 
-    # -- crashes ------------------------------------------------------------------------------------------------------
+    # -- crashes -------------------------------------------------------------------------------------------------------
 
     def crash(self, run: Run, about: tuple[Address, str]) -> None:
         """Mostly the server is back at once, and meets the messages that were sent to its former self."""
@@ -200,7 +197,7 @@ class Nemesis:
         if run.faulty and run.is_up(me):
             run.crash(me, "crash-voter", MOMENT)
 
-    # -- cuts ---------------------------------------------------------------------------------------------------------
+    # -- cuts ----------------------------------------------------------------------------------------------------------
 
     def _may_isolate(self, me: Address, kind: str, one_in: int = 1) -> bool:
         if strikes := self._strikes(kind, one_in):
@@ -257,7 +254,7 @@ class Nemesis:
             if run.faulty and other in run.servers:
                 run.reset(kind, me, other)
 
-    # -- old messages -------------------------------------------------------------------------------------------------
+    # -- old messages --------------------------------------------------------------------------------------------------
 
     def _keep_a_copy(self, message: Delivery) -> None:
         """Duplicate a message that has just been sent. With `loss` it may be gone already."""
@@ -282,7 +279,7 @@ class Nemesis:
             for message in list(kept) if run.faulty and me not in run.absent and link not in run.cuts else ():
                 run.inject("echo", Duplicate, [(message.sender, message.to, message.message)])
                 run.take(me, message)
-                run.claims.check()
+                run.monitor.check()
 
     def leave(self) -> None:
         """End the faults. The old messages arrive a last time, ahead of all new ones on links that were cut."""
@@ -295,7 +292,3 @@ class Nemesis:
         for kept in self._echoes.values():
             while kept:
                 self._drop(kept.popleft())
-
-
-# -- ambushes ----------------------------------------------------------------------------------------------------------
-# See `aimed`.

@@ -1,4 +1,4 @@
-"""A campaign: runs many seeds of one cast until a claim fails, and counts what happened.
+"""A campaign: runs many seeds of one cast until an invariant fails, and counts what happened.
 
 Seeds in which no node decided anything, or in which some fault never happened, have tested little. The statistics tell.
 """
@@ -31,7 +31,7 @@ from consensus_lab.sim import Pick
 STEPS = 400
 """The number of events in a seed before all faults are repaired."""
 MOST_ANSWERS = 2_000_000
-"""Beyond this the caches are emptied. An answer of a claim takes 150 bytes."""
+"""Beyond this the caches are emptied. An answer of an invariant takes 150 bytes."""
 FIRST_RUNS = 20
 """Runs without faults before the first seed: see `_learn_reads`."""
 BATCH = 50
@@ -90,7 +90,7 @@ class Statistics:
 
 @dataclass(frozen=True)
 class Failure:
-    """A seed that failed: the claim that does not hold or the rule that raised, and every choice up to there."""
+    """A seed that failed: the invariant that does not hold or the rule that raised, and every choice up to there."""
 
     seed: int
     profile: FaultProfile
@@ -126,7 +126,7 @@ class Campaign:
         self.steps = steps
         self.statistics = Statistics()
         self.learns_first = True  # see `_learn_reads`; it does not pay for a few seeds
-        self._claims = InvariantIndex(cast, cast.invariants, cast.eventually)
+        self._index = InvariantIndex(cast, cast.invariants, cast.eventually)
         self._nodes: NodeEngine = CachedNodes(cast)
         self._must_copy = False  # whether the rules have done something else in place
         self._unseen_batches = 0  # see `_collect_garbage`
@@ -189,7 +189,7 @@ class Campaign:
     def _repeated(self, seed: int, error: Exception) -> Failure | None:
         """The failure with its choices, from a second run. Raises NotDeterministic if that does not fail.
 
-        None if the seed fails only in place, because fields of a process share a container: see `in_place`.
+        None if the seed fails only in place, because fields of a process share a container: see `NodesInPlace`.
         """
         if failure := self._failure(seed, []):
             return failure
@@ -201,9 +201,9 @@ class Campaign:
         return None
 
     def _learn_reads(self) -> None:
-        """Run some seeds without faults, in which claims about undisturbed runs show what they read.
+        """Run some seeds without faults, in which invariants about undisturbed runs show what they read.
 
-        When a claim reads something new, all cached answers are deleted. So it should happen early.
+        When an invariant reads something new, all cached answers are deleted. So it should happen early.
         """
         for seed in range(FIRST_RUNS):
             with suppress(InvariantViolated, RuleRaised):  # the seeds themselves will fail, too
@@ -214,7 +214,7 @@ class Campaign:
         return self._failure(seed) and self._failure(seed, [])
 
     def _failure(self, seed: int, trail: list[Pick] | None = None) -> Failure | None:
-        """With a `trail` the seed plays on copies, as a `World` does, and with every claim asked after every event."""
+        """With a `trail` the seed plays on copies, as a `World` does, and asks every invariant after every event."""
         profile, play_it = self._drawn(seed)
         try:
             play_it(self._begin(seed, profile, trail))
@@ -240,17 +240,17 @@ class Campaign:
         cast = self.cast
         if isinstance(self._nodes, CachedNodes) and self._nodes.is_in_vain and not self._must_copy:
             self._begin_with(NodesInPlace(cast))
-        elif self._nodes.is_full or self._claims.answers > MOST_ANSWERS:
+        elif self._nodes.is_full or self._index.answers > MOST_ANSWERS:
             self._begin_with(type(self._nodes)(cast))
-        nodes, claims = self._nodes, self._claims
+        nodes, index = self._nodes, self._index
         if trail is not None and isinstance(nodes, NodesInPlace):
-            nodes, claims = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
-        return run_on_links_of(cast)(seed, nodes, claims, profile, steps=self.steps, trail=trail)
+            nodes, index = CachedNodes(cast), InvariantIndex(cast, cast.invariants, cast.eventually)
+        return run_on_links_of(cast)(seed, nodes, index, profile, steps=self.steps, trail=trail)
 
     def _begin_with(self, nodes: NodeEngine) -> None:
         """Go on with new nodes. Answers depend on the numbers of their journals, so they are forgotten, too."""
         self._nodes.free()
-        self._claims.rebuild()
+        self._index.rebuild()
         self._nodes = nodes
 
 

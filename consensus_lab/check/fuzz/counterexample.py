@@ -55,7 +55,7 @@ class Counterexample:
     heading: str
     origin: str
     stall: Stall | None = None
-    turn: int | None = None  # see `deciding.turning_point`
+    turn: int | None = None  # see `turning_point`
 
     def lines(self, room: int) -> list[str]:
         """The text in at most so many lines."""
@@ -117,7 +117,7 @@ def _last(texts: list[str], most: int) -> list[str]:
     return texts if len(texts) <= most else ["…", *texts[-most:]]
 
 
-# -- a stall ----------------------------------------------------------------------------------------------------------
+# -- a stall -----------------------------------------------------------------------------------------------------------
 
 
 def _kind(step: WorldStep) -> Hashable:
@@ -248,8 +248,7 @@ def _listed(nodes: Iterable[Address]) -> str:
     return tr(", ").join(nodes)
 
 
-# -- the deciding state ------------------------------------------------------------------------------------------------
-# The deciding state of a run that has failed: the step after which it was lost, and the servers at its end.
+# -- the deciding state: the step after which a run was lost, and the servers at its end -------------------------------
 
 MOST_SERVERS, LINES_OF_A_SERVER, LINES_OF_A_STEP = 5, 2, 3
 ATTEMPTS, HORIZON = 4, 300
@@ -260,16 +259,16 @@ TURNS = (
 )
 
 
-def turning_point(start: World, steps: Sequence[WorldStep], claim: Invariant) -> int | None:
-    """The number of a step before which a run was found that keeps the claim, and after which none was.
+def turning_point(start: World, steps: Sequence[WorldStep], invariant: Invariant) -> int | None:
+    """The number of a step before which a run was found that keeps the invariant, and after which none was.
 
-    The wrong step often comes long before the claim fails: a server forgets an entry, and delivers another one only
+    The wrong step often comes long before the invariant fails: a server forgets an entry, and delivers another one only
     after the next election. A bisection finds the place with few runs. It is no proof, so TURNS says what was tried.
-    None if the claim fails without any fault, or could be kept up to the last step.
+    None if the invariant fails without any fault, or could be kept up to the last step.
     """
 
     def is_lost(world: World) -> bool:
-        return all(_breaks(world, claim, seed) for seed in range(1, ATTEMPTS + 1))
+        return all(_breaks(world, invariant, seed) for seed in range(1, ATTEMPTS + 1))
 
     kept, lost = 0, len(steps) - 1
     try:
@@ -278,19 +277,19 @@ def turning_point(start: World, steps: Sequence[WorldStep], claim: Invariant) ->
         while lost - kept > 1:
             middle = (kept + lost) // 2
             kept, lost = (kept, middle) if is_lost(steps[middle - 1].world) else (middle, lost)
-    except RuleFailed:  # another mistake, which says nothing about this claim
+    except RuleFailed:  # another mistake, which says nothing about this invariant
         return None
     return lost
 
 
-def _breaks(world: World, claim: Invariant, seed: int) -> bool:
+def _breaks(world: World, invariant: Invariant, seed: int) -> bool:
     for choice in repairs(world):
         world = world.take(choice)
     for step in steps_of(world, Seeded(seed), steps=HORIZON):
         is_news, world = len(step.world.decisions) > len(world.decisions), step.world
-        if is_news and claim.refute(world):
+        if is_news and invariant.refute(world):
             return True
-    return claim.refute(world) is not None
+    return invariant.refute(world) is not None
 
 
 def deciding_steps(steps: Sequence[WorldStep], turn: int | None) -> Iterator[str]:

@@ -5,7 +5,7 @@ simulator. So a bug that needs lost messages but no crashes is not hidden by cra
 of another, such as a crash of the leader, are on in one seed of four; otherwise hardly any seed would be without a
 crash.
 
-What each kind does is in `faults`, `network` and `simulation`.
+What each kind does is in `faults`, `aimed`, `plots` and `simulation`.
 """
 
 from __future__ import annotations

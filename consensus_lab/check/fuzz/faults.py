@@ -1,8 +1,8 @@
 """Faults that happen at random moments of a seeded run. What each fault means is defined by `sim.faults`.
 
 A function of this module chooses the nodes or links that a fault hits, and repairs it later. How often a kind of fault
-happens is in the `FaultProfile`. Message loss, delays and slow disks are not here: `network` and `simulation` draw them
-for each message and write.
+happens is in the `FaultProfile`. Message loss, delays and slow disks are not here: `simulation` draws them for each
+message and write.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ def start_faults(run: Run) -> None:
     """Schedule the faults of the run's profile. Nodes that start late crash before anything happens."""
     for me in run.profile.late:
         run.crash(me, "late")
-        run.claims.check()
+        run.monitor.check()
     for kind, rate in run.profile.rates.items():
         _schedule_next(run, kind, rate)
 
@@ -38,7 +38,7 @@ def _schedule_next(run: Run, kind: str, rate: Rate) -> None:
         run.schedule(happen, rate.times - 1, rate.gap // 2 + run.below(rate.gap))
 
 
-# -- nodes ------------------------------------------------------------------------------------------------------------
+# -- nodes -------------------------------------------------------------------------------------------------------------
 
 
 def crash(run: Run) -> None:
@@ -82,7 +82,7 @@ def fail_power(run: Run) -> None:
     """Crash all nodes at once."""
     for me in servers_up(run):
         run.crash(me, "power")
-        run.claims.check()
+        run.monitor.check()
 
 
 def pause(run: Run) -> None:
@@ -94,7 +94,7 @@ def pause(run: Run) -> None:
         run.schedule(Run.resume, me, run.outage())
 
 
-# -- links ------------------------------------------------------------------------------------------------------------
+# -- links -------------------------------------------------------------------------------------------------------------
 
 
 def cut(run: Run) -> None:

@@ -5,7 +5,7 @@ The kernel's `Node` runs the rule, and `NodeEngine` translates the effects. What
 
 A step runs on a copy of the process, because the old state stays in use. Most rules touch few of a process's
 containers, so `lazy_copy` copies a container only when the rule reads it; the others are shared by many states, and are
-compared only once (see `engine.freeze`). Equal states are one object, which lets `cached_nodes` remember steps.
+compared only once (see `engine.freeze`). Equal states are one object, which lets `CachedNodes` remember steps.
 
 A node's journal is not part of its `NodeState`. A running node cannot read its disk, so the journal matters only when
 the node restarts, and two nodes that differ only in their journals can share their cached steps.
@@ -48,7 +48,6 @@ from consensus_lab.sim.machine import Armed, Disk, Machine, booted, microseconds
 
 # -- events ------------------------------------------------------------------------------------------------------------
 # The events of a seeded run, as plain data: one object for each distinct event, so that it can be a dictionary key.
-#
 # Each event knows the `Choice` of a `World` that means the same, which is how a run is written down and repeated.
 
 
@@ -138,7 +137,7 @@ class NodeState(ObservedNode):
 
     def __init__(self, address: Address, node: Node | None, timers: frozenset[Timeout] | set[Timeout]) -> None:
         super().__init__(address, node.process if node else None)
-        self.steps: dict[object, Step] = {}  # see `cached_nodes`: the steps that are known
+        self.steps: dict[object, Step] = {}  # see `CachedNodes`: the steps that are known
         self.node = node
         self.timers = timers
         self.unwritten = len(node.unwritten) if node else 0  # records that are not durable yet
@@ -198,7 +197,7 @@ class NodeEngine:
         self._decisions = self._no_decisions.plus(first)
         self._learns_of_resets = {me for me, process in cast.processes.items() if process.hears(Disconnected)}
 
-    # -- states -------------------------------------------------------------------------------------------------------
+    # -- states --------------------------------------------------------------------------------------------------------
 
     def _state(self, address: Address, node: Node | None, timers: frozenset[Timeout]) -> NodeState:
         """The one state that is like this. Raises Unfreezable if its parts cannot be compared."""
@@ -221,11 +220,11 @@ class NodeEngine:
             state.steps.clear()
 
     def forget_observations(self) -> None:
-        """Delete the cached observations of the claims: see `check.incremental`."""
+        """Delete the cached observations of the invariants: see `check.incremental`."""
         for state in self._states.values():
             state.observations.clear()
 
-    # -- the beginning ------------------------------------------------------------------------------------------------
+    # -- the beginning -------------------------------------------------------------------------------------------------
 
     def begin(self) -> Beginning:
         """The cast as a `World` starts it."""
@@ -245,7 +244,7 @@ class NodeEngine:
             tuple(self.delivery(CLIENT, to, content) for to, content in world.requests),
         )
 
-    # -- events -------------------------------------------------------------------------------------------------------
+    # -- events --------------------------------------------------------------------------------------------------------
 
     def timeout(self, me: Address, timer: Any) -> Timeout:
         """The one event for this timer of this node."""
@@ -267,7 +266,7 @@ class NodeEngine:
         """The event that `to` learns that its connection with `peer` is lost; None if it has no rule for that."""
         return self.delivery(peer, to, Disconnected(peer)) if to in self._learns_of_resets else None
 
-    # -- steps --------------------------------------------------------------------------------------------------------
+    # -- steps ---------------------------------------------------------------------------------------------------------
 
     def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
         """Let an event happen to a node with this journal. Raises RuleRaised if a rule raises."""
@@ -476,7 +475,7 @@ class CachedNodes(NodeEngine):
 # -- steps in place ----------------------------------------------------------------------------------------------------
 # Runs each step on the process itself, as a real host does: no copy, no comparison, nothing remembered.
 #
-# `cached_nodes` pays for a step that it has not seen yet with a copy of the process and a comparison of all its fields,
+# `CachedNodes` pays for a step that it has not seen yet with a copy of the process and a comparison of all its fields,
 # which take five times as long as the rule. That is worth it while most steps repeat. In a replicated log they do not,
 # so a campaign changes to these nodes after its first runs.
 #
@@ -484,7 +483,7 @@ class CachedNodes(NodeEngine):
 # of it, and here it stays one. A `World` copies, so a seed that fails here is always repeated on `CachedNodes`.
 
 MOST_STEPS_IN_PLACE = 200_000
-"""After so many steps the journals and decisions of old runs are forgotten, and with them the answers of the claims."""
+"""After so many steps the journals and decisions of old runs are forgotten, and with them the cached answers."""
 NOTHING: Performed = ([], (), (), (), None)
 
 

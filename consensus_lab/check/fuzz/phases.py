@@ -5,7 +5,7 @@ answered everything before. So new requests follow. And a protocol that needs ev
 of the seeds a minority stays down. Both deadlines are in virtual time, and so the same on every machine.
 
 The requests, and who waits for them, come from the cast's `Service`. A cast without one keeps the last third of its own
-requests for the time after the repair. For every cast, all claims of `Cast.eventually` must come true.
+requests for the time after the repair. For every cast, all goals of `Cast.eventually` must come true.
 """
 
 from __future__ import annotations
@@ -88,14 +88,14 @@ class Phases:
         self._sent: Counter[str] = Counter()
 
     def play(self) -> None:
-        """Raises Stalled, another ClaimFailed, or RuleRaised."""
+        """Raises Stalled, another InvariantViolated, or RuleRaised."""
         try:
             self._with_faults()
             self._repair()
             self._await_progress()
             if sum(self._request() for _ in range(LAST_REQUESTS)):
                 self._await_progress()
-            self.run.claims.check_postponed()
+            self.run.monitor.check_postponed()
         finally:
             self.run.close()
 
@@ -118,12 +118,12 @@ class Phases:
                 self._sent, end = Counter(), run.now + IDLE
                 run.play_until(end, run.events + self.schedule.most_events)
                 run.now = end
-            run.claims.check_postponed()
+            run.monitor.check_postponed()
             return Costs(served, sent.total(), forced, seconds, self._sent.total(), dict(sent.most_common()))
         finally:
             run.close()
 
-    # -- the phases ---------------------------------------------------------------------------------------------------
+    # -- the phases ----------------------------------------------------------------------------------------------------
 
     def _with_faults(self) -> None:
         run, plan = self.run, self.plan
@@ -153,7 +153,7 @@ class Phases:
         for me in run.kept_down:
             if run.is_up(me):
                 run.crash(me, "")
-                run.claims.check()
+                run.monitor.check()
         run.watch = self._count
         for request in run.late_requests:
             run.schedule(Run.submit, request, 0)
@@ -167,12 +167,12 @@ class Phases:
         return [me for me in shuffled(run.servers, run) if me not in needed][: (len(run.servers) - 1) // 2]
 
     def _await_progress(self, look: int = LOOK) -> None:
-        """Play until nobody waits, and all claims about the end hold. Raises Stalled."""
+        """Play until nobody waits, and all goals hold. Raises Stalled."""
         run, began = self.run, self.run.now
         patience = self.schedule.patience_with(run.cast)
         deadline = run.last_write() + microseconds(patience)
         most = run.events + self.schedule.most_events
-        look = look if run.cast.service else 0  # then a claim about the end may hold only now and then
+        look = look if run.cast.service else 0  # then a goal may hold only now and then
         run.play_until(run.now, most)  # what has waited for the repair
         while (lacking := self._lacking()) is not None:
             due = run.next_due()
@@ -186,7 +186,7 @@ class Phases:
 
     def _lacking(self) -> Violation | None:
         waiting = self._waiting()
-        return stall(waiting, self.service) if waiting else self.run.claims.unfulfilled()
+        return stall(waiting, self.service) if waiting else self.run.monitor.unfulfilled()
 
     def _count(self, me: Address, event: Event, step: Step) -> None:
         servers = self.run.servers
@@ -194,7 +194,7 @@ class Phases:
             if message.to in servers and message.to != me:
                 self._sent[type(message.message).__name__] += 1
 
-    # -- requests -----------------------------------------------------------------------------------------------------
+    # -- requests ------------------------------------------------------------------------------------------------------
 
     def _view(self) -> View:
         run = self.run
@@ -245,4 +245,4 @@ class Phases:
             if self.service.retry and (to in run.absent or run.bits() < run.profile.unheard):
                 continue
             run.submit(run.nodes.delivery(CLIENT, to, content))
-            run.claims.check()
+            run.monitor.check()

@@ -1,4 +1,13 @@
-"""The plots that suit any cast."""
+"""Plots: chains of faults in which each waits for the effect of the one before.
+
+The faults of `aimed` strike independently, so a bug that needs five of them in one order is met once in thousands of
+seeds. A script finds only the one bug for which it was written. A plot lies between the two: it fixes the order of the
+faults, and leaves the servers and the details to the seed, so it finds that bug's neighbours, too.
+
+A plot is a generator that yields what it waits for, and every wait has a deadline. The plot makes its own requests, and
+the run's faults end when it does. `Director` plays the plots that a grader brings along. `Plotter` adds those that suit
+any cast, because they know no message, record or field: they see who leads, writes and announces something.
+"""
 
 from __future__ import annotations
 
@@ -20,17 +29,6 @@ from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.service import Asked
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
-
-# -- directed ----------------------------------------------------------------------------------------------------------
-# Plots: chains of faults in which each waits for the effect of the one before.
-#
-# The faults of `aimed` strike independently, so a bug that needs five of them in one order is met once in thousands of
-# seeds. A script finds only the one bug for which it was written. A plot lies between the two: it fixes the order of
-# the faults, and leaves the servers and the details to the seed, so it finds that bug's neighbours, too.
-#
-# A plot is a generator that yields what it waits for, and every wait has a deadline. The plot makes its own requests,
-# and the run's faults end when it does. `Director` plays the plots that a grader brings along. `Plotter` adds those
-# that suit any cast, because they know no message, record or field: they see who leads, writes and announces something.
 
 T = TypeVar("T")
 Nodes = Sequence[Address]
@@ -63,7 +61,7 @@ class Director:
     def play(self, plot: Plot, most_events: int) -> None:
         run = self.run
         for wait in plot:
-            run.claims.check()
+            run.monitor.check()
             deadline, until = run.now + microseconds(wait.seconds), wait.until
             while run.events < most_events and not until() and run.advance(deadline):
                 pass
@@ -110,7 +108,7 @@ class Director:
         for link in product(senders, receivers):
             for message in self.run.waiting_on(link)[:most]:
                 self.run.arrive(message)
-                self.run.claims.check()
+                self.run.monitor.check()
 
     def reset(self, nodes: Nodes, peers: Nodes) -> None:
         """Messages in both directions are lost."""
@@ -122,7 +120,7 @@ class Director:
     def crash(self, servers: Nodes) -> None:
         for me in filter(servers_up(self.run).__contains__, servers):
             self.run.crash(me, "crash", microseconds(DAY))
-            self.run.claims.check()
+            self.run.monitor.check()
 
     def pause(self, servers: Nodes) -> None:
         self.run.pause("pause", servers)
@@ -131,7 +129,7 @@ class Director:
         """Restart those that have crashed, and resume those that are paused."""
         for me in servers:
             self.run.restart(me)
-            self.run.claims.check()
+            self.run.monitor.check()
             self.run.resume(me)
 
 
@@ -166,7 +164,7 @@ class Plotter(Director):
         start_faults(run)
         self.play(takewhile(lambda _: run.events < most, plot()), most)
         self._keep_from_itself()
-        run.claims.check()
+        run.monitor.check()
         self.nemesis.repair(sorted(run.cuts))
         self.nemesis.leave()
         for me in run.servers:
@@ -268,7 +266,7 @@ class Plotter(Director):
         for me in servers:
             if run.is_up(me) and (run.states[me].unwritten or not run.below(one_in)):
                 run.crash_keeping(me, run.below(run.states[me].unwritten) * run.below(2), False, self.kind, MOMENT)
-                run.claims.check()
+                run.monitor.check()
 
     def _outage(self) -> Plot:
         """Silence proves nothing, however long it lasts. A server that acts on it at last contradicts the others."""

@@ -52,16 +52,16 @@ MOST_REORDERED = 100
 
 @dataclass(frozen=True)
 class Finding:
-    """The claim that a seed has refuted, with the run after shrinking."""
+    """The invariant that a seed has refuted, with the run after shrinking."""
 
     seed: int
     faults: tuple[str, ...]  # the kinds that were on
-    claim: str  # the claim that failed, with its witness
+    claim: str  # the invariant that failed, with its witness
     original: int  # the number of choices before the failure
     story: Story
     heading: str = ""  # `claim` in the reader's language
     stall: Stall | None = None
-    turn: int | None = None  # the step after which no run was found that keeps the claim
+    turn: int | None = None  # the step after which no run was found that keeps the invariant
 
     def report(self, lines: int = LINES) -> str:
         """The counterexample for a reader, in at most so many lines. Saves the trace, and ends with how to open it."""
@@ -139,7 +139,7 @@ def never_ends(failure: Failure) -> bool:
 
 
 def _kind(failure: Failure) -> str:
-    """The rule that raised, or the claim that failed."""
+    """The rule that raised, or the invariant that failed."""
     error = failure.error
     return error.failure.rule if isinstance(error, RuleRaised) else error.violation.invariant.name
 
@@ -188,14 +188,14 @@ def _stalled(stall: Stall, kept: int) -> Failed:
 
 
 def _heading(violation: Violation) -> str:
-    """The claim and its witness: in one line, or else each in its own."""
+    """The invariant and its witness: in one line, or else each in its own."""
     whole, witness = violation.in_words, translated(violation.witness)
-    claim = whole.removesuffix(witness).rstrip()
-    return "\n".join([claim, witness.lstrip("\n")]) if columns(claim) <= WIDTH < columns(whole) else whole
+    invariant = whole.removesuffix(witness).rstrip()
+    return "\n".join([invariant, witness.lstrip("\n")]) if columns(invariant) <= WIDTH < columns(whole) else whole
 
 
 def finding_of_run(cast: Cast, trail: Sequence[Pick], sentence: str) -> Finding:
-    """A run that has failed in some other way than by a claim, as it was. The sentence says how."""
+    """A run that has failed in some other way than by an invariant, as it was. The sentence says how."""
     steps = steps_of(Player(cast).exactly(trail))
     return Finding(
         0,
@@ -230,12 +230,12 @@ def _until_raised(player: Player, run: Moves, rule: str, events: int) -> tuple[l
     )
 
 
-def _until_refuted(player: Player, run: Moves, claim: Invariant, events: int) -> list[WorldStep]:
-    refutes = refuting(claim, player)
+def _until_refuted(player: Player, run: Moves, invariant: Invariant, events: int) -> list[WorldStep]:
+    refutes = refuting(invariant, player)
     if not refutes(run):
         run = failing_prefix(run, refutes)
     run = _shortened(player, run, refutes, events)
     steps = steps_of(failing_prefix(run, refutes) if events else run)
     if len(steps) > MOST_REORDERED or player.punctual:
         return steps
-    return in_causal_order(player.start.cast, Always((claim,)), steps)
+    return in_causal_order(player.start.cast, Always((invariant,)), steps)

@@ -39,8 +39,7 @@ from consensus_lab.sim import (
 from consensus_lab.sim.network import Envelope
 from consensus_lab.sim.step_sentences import opening
 
-# -- values ------------------------------------------------------------------------------------------------------------
-# Writes messages and records for a line of limited width: in full if they fit, else shorter and shorter.
+# -- values: in full if they fit into the line, else shorter and shorter -----------------------------------------------
 
 WIDTH = 100
 """The columns of a report."""
@@ -112,9 +111,7 @@ def fitting(texts: Iterable[str], width: int = WIDTH) -> str:
     return beginning(text, width - 1).rstrip() + "…"
 
 
-# -- lines, and those for faults ---------------------------------------------------------------------------------------
-# The lines of a report, how much each matters, and those that tell of faults. `retelling` adds those of the rules.
-#
+# -- lines, how much each matters, and those for faults ----------------------------------------------------------------
 # A shortened run has few steps that lose a message: one that is never delivered is as good as lost. So some of these
 # lines belong to no step. They say that a message which mattered has reached nobody.
 

@@ -187,9 +187,9 @@ def raising(rule: str) -> Fails:
     return lambda run: bool(run) and run[-1].raised is not None and run[-1].raised.rule == rule
 
 
-def refuting(claim: Invariant, player: Player) -> Fails:
-    """The failure in which this claim does not hold after the last step."""
-    return lambda run: not (run and run[-1].raised) and claim.refute(player.world_after(run)) is not None
+def refuting(invariant: Invariant, player: Player) -> Fails:
+    """The failure in which this invariant does not hold after the last step."""
+    return lambda run: not (run and run[-1].raised) and invariant.refute(player.world_after(run)) is not None
 
 
 def failing_prefix(run: Moves, fails: Fails) -> Moves:
@@ -254,7 +254,7 @@ class Shortener:
         thread = self._with_consequences({*step})
         return self._leave_out(thread) or (len(thread) > 1 and self._leave_out(step))
 
-    # -- what may be left out together --------------------------------------------------------------------------------
+    # -- what may be left out together ---------------------------------------------------------------------------------
 
     def _where(self, holds: Callable[[Move], bool]) -> Places:
         return {place for place, move in enumerate(self.run) if holds(move)}
@@ -311,8 +311,6 @@ def _is_idle(before: World, move: Move) -> bool:
 
 
 # -- runs that make no progress ----------------------------------------------------------------------------------------
-# Shortens a run that makes no progress, so that it still makes none.
-#
 # Any run that simply ends too early has a client that waits. So a shorter run counts only if the waiting goes on when
 # the run is continued fairly: the links work, the nodes that were up at the end are up, every message arrives and every
 # timer fires. A livelock may depend on who draws the short waits, so each node's timers keep to the part of their range
@@ -344,7 +342,7 @@ class StallShortener:
 
     def __init__(self, player: Player, whole: Moves, since: int, violation: Violation) -> None:
         self.player, self.whole, self.since, self.violation = player, whole, since, violation
-        self.claim: Invariant = violation.invariant
+        self.invariant: Invariant = violation.invariant
         self.service = player.start.cast.service
         end = player.world_after(whole)
         self.down = {me for me, machine in end.machines.items() if not machine.up}
@@ -428,7 +426,7 @@ class StallShortener:
 
     @property
     def _is_about_answers(self) -> bool:
-        return self.claim is ANSWERED and self.service is not None
+        return self.invariant is ANSWERED and self.service is not None
 
     def _waiting(self, moves: Moves, asked: Asked) -> tuple[Waiting, ...]:
         return self.service.waiting(self.player.world_after(moves), asked) if self.service else ()
@@ -436,7 +434,7 @@ class StallShortener:
     def _violation(self, moves: Moves, asked: Asked) -> Violation | None:
         if self._is_about_answers:
             return stall(waiting, self.service) if (waiting := self._waiting(moves, asked)) else None
-        return self.claim.refute(self.player.world_after(moves))
+        return self.invariant.refute(self.player.world_after(moves))
 
     def _repairs(self, moves: Moves) -> list[Pick]:
         """What is still in flight is lost, if the seed lost messages. Then all is as at the end of the seed."""

@@ -1,4 +1,4 @@
-"""One seed: a discrete-event simulation of a cast, with its claims checked after every event.
+"""One seed: a discrete-event simulation of a cast, with its invariants checked after every event.
 
 What is due stands in one heap, ordered by virtual time. Messages, timers and disks take random times, which the seed
 and the `FaultProfile` determine. A run cannot go back, and keeps nothing of the past but, if asked, its trail: the
@@ -10,7 +10,7 @@ after the other and changes its state in place, which makes it several times as 
 and fault: tests/check/fuzz/test_agreement.py plays the trail of a run in a `World` and compares them after every
 choice.
 
-`Run` has everything but the network: see `network` for its two kinds.
+`Run` has everything but the network: `DatagramRun` and `ConnectionRun` add its two kinds.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from consensus_lab.sim.network import Link
 MOST_TIME_WITH_FAULTS = 10 * MICROSECOND
 """How long faults may happen, in virtual time."""
 MOST_TIME_TO_CONVERGE = 120 * MICROSECOND
-"""The time in which the nodes must fulfil the claims about the end, after all faults are repaired."""
+"""The time in which the nodes must fulfil the goals, after all faults are repaired."""
 MOST_EVENTS_TO_CONVERGE = 4_000
 
 Action = Callable[[Any, Any], None]
@@ -56,7 +56,7 @@ class Run:
         self,
         seed: int,
         nodes: NodeEngine,
-        claims: InvariantIndex,
+        index: InvariantIndex,
         profile: FaultProfile,
         *,
         steps: int,
@@ -90,9 +90,9 @@ class Run:
         self.journals = dict(beginning.journals)
         self.decisions = beginning.decisions
         # before anything is sent, because a fault may hit the first message
-        self.claims = InvariantMonitor(self, claims, postpones=trail is None)
+        self.monitor = InvariantMonitor(self, index, postpones=trail is None)
         self._begin(beginning)
-        self.claims.check()
+        self.monitor.check()
 
     def _begin(self, beginning: Beginning) -> None:
         """Start as a `World` does: disks write, timers run, messages and requests are on their way."""
@@ -156,7 +156,7 @@ class Run:
         for waiting in self._waiting.pop(me, ()):
             heappush(self._heap, (self.now, *waiting))
 
-    # -- the network --------------------------------------------------------------------------------------------------
+    # -- the network ---------------------------------------------------------------------------------------------------
 
     @abstractmethod
     def send(self, messages: Sequence[Delivery]) -> None:
@@ -174,7 +174,7 @@ class Run:
     @abstractmethod
     def links_healed(self, links: Iterable[Link]) -> None: ...
 
-    # -- the course of a run ------------------------------------------------------------------------------------------
+    # -- the course of a run -------------------------------------------------------------------------------------------
 
     @property
     def at_rest(self) -> bool:
@@ -185,6 +185,11 @@ class Run:
     def chronicle(self) -> Sequence[Decision]:
         """The decisions in the order in which they were made, which is also the order of `decisions`."""
         return self.decisions.items
+
+    @property
+    def claims(self) -> InvariantMonitor:
+        """The released name of `monitor`, which the plots in students' folders use."""
+        return self.monitor
 
     def aspect_numbers(self) -> tuple[int, ...]:
         """For `InvariantMonitor`."""
@@ -197,33 +202,33 @@ class Run:
             state.observations.clear()
 
     def play(self) -> None:
-        """Play the run. Raises ClaimFailed if a claim does not hold, and RuleRaised if a rule raises."""
+        """Play the run. Raises InvariantViolated if an invariant does not hold, and RuleRaised if a rule raises."""
         try:
             self.play_with_faults()
             if self.cast.eventually:
                 before = len(self.trail or ())
                 self.repair()
                 self._converge(self.now + MOST_TIME_TO_CONVERGE, before)
-            self.claims.check_postponed()
+            self.monitor.check_postponed()
         finally:
             self.close()
 
     def close(self) -> None:
         """Forget all that refers to the run. Without these circles, Python frees its memory at once."""
-        del self.claims
+        del self.monitor
         self.watch = None
         self._heap.clear()
         self._waiting.clear()
 
     def advance(self, until: int) -> bool:
-        """Let the next event happen, and check the claims. False if there is none until this time."""
+        """Let the next event happen, and check the invariants. False if there is none until this time."""
         if not self._heap or self._heap[0][0] > until:
             return False
         self.now, self.number, action, about = heappop(self._heap)
         action(self, about)
-        claims = self.claims
-        if claims.stale & claims.asked or claims.was_at_rest is (self.pending > 0):
-            claims.check()
+        monitor = self.monitor
+        if monitor.stale & monitor.asked or monitor.was_at_rest is (self.pending > 0):
+            monitor.check()
         return True
 
     def play_with_faults(self) -> None:
@@ -232,12 +237,12 @@ class Run:
 
     def play_until(self, until: int, events: int) -> None:
         """Play what is due up to this time, but stop when the run has had this number of events."""
-        heap, claims = self._heap, self.claims
+        heap, monitor = self._heap, self.monitor
         while heap and heap[0][0] <= until and self.events < events:
             self.now, self.number, action, about = heappop(heap)
             action(self, about)
-            if claims.stale & claims.asked or claims.was_at_rest is (self.pending > 0):
-                claims.check()
+            if monitor.stale & monitor.asked or monitor.was_at_rest is (self.pending > 0):
+                monitor.check()
 
     def repair(self, calm: FaultProfile = CALM) -> None:
         """Repair all faults for good: nodes are up, except those that are kept down; links work; nothing is slow."""
@@ -247,25 +252,25 @@ class Run:
             self.heal_all(sorted(self.cuts))
         for me in self.cast.addresses:
             self.restart(me)
-            self.claims.check()
+            self.monitor.check()
             self.resume(me)
 
     def _converge(self, until: int, repaired: int) -> None:
-        """Go on until all claims about the end hold at the same time.
+        """Go on until all goals hold at the same time.
 
         A slow disk can need a minute for a write that began before the repair, and the node waits for it. So the events
         are counted from the end of the last such write, but not for ever: a timer of no duration may go off again and
         again before that end.
         """
-        claims, written = self.claims, self.last_write()
+        monitor, written = self.monitor, self.last_write()
         most, last = (self.events + times * MOST_EVENTS_TO_CONVERGE for times in (1, 5))
-        claims.expect_the_end()
-        claims.check()
-        while claims.missing and self.events < most and self.advance(until):
+        monitor.expect_the_end()
+        monitor.check()
+        while monitor.missing and self.events < most and self.advance(until):
             if self.now <= written:
                 most = min(self.events + MOST_EVENTS_TO_CONVERGE, last)
-        if claims.missing:
-            raise InvariantViolated(claims.missing[min(claims.missing)], repaired)
+        if monitor.missing:
+            raise InvariantViolated(monitor.missing[min(monitor.missing)], repaired)
 
     def last_write(self) -> int:
         """The time at which all disks have done what they have begun."""
@@ -282,7 +287,7 @@ class Run:
         self.states[me] = after
         if written:
             self.journals[me] = journal = journal.plus(written)
-        self.claims.node_changed(me, after, journal)
+        self.monitor.node_changed(me, after, journal)
         if timers_set or timers_stopped:
             self._set_timers(timers_stopped, timers_set)
         if disk:
@@ -303,9 +308,9 @@ class Run:
     def _add_decisions(self, decided: Sequence[Item]) -> None:
         before = self.decisions
         self.decisions = before.plus(decided)
-        self.claims.aspect_changed("decisions", self.decisions.number - before.number)
+        self.monitor.aspect_changed("decisions", self.decisions.number - before.number)
 
-    # -- requests, timers and disks -----------------------------------------------------------------------------------
+    # -- requests, timers and disks ------------------------------------------------------------------------------------
 
     def submit(self, request: Delivery) -> None:
         """A client's request arrives. It waits for its node if that is absent."""
@@ -341,7 +346,7 @@ class Run:
         else:
             del self._timers[timeout]
             self.timeouts += 1
-            self.claims.aspect_changed("timeouts", 1)
+            self.monitor.aspect_changed("timeouts", 1)
             self.take(timeout.node, timeout)
 
     def _start_sync(self, me: Address) -> None:
@@ -377,7 +382,7 @@ class Run:
         elif self.states[me].unwritten:
             self.crash(me, "disk-error")
 
-    # -- faults -------------------------------------------------------------------------------------------------------
+    # -- faults --------------------------------------------------------------------------------------------------------
 
     def record(self, choice: Callable[..., Choice], abouts: Iterable[tuple[Any, ...]]) -> None:
         """Write down one choice for each of these arguments."""
@@ -394,7 +399,7 @@ class Run:
         """Faults of this kind happen."""
         if kind:
             self.struck[kind] += times
-        self.claims.faults_injected(times)
+        self.monitor.faults_injected(times)
         self.faults += times
 
     def cut(self, kind: str, links: Iterable[Link]) -> list[Link]:
@@ -462,12 +467,7 @@ class Run:
             self.node_resumed(me)
 
 
-# -- agenda ------------------------------------------------------------------------------------------------------------
-# See `simulation`.
-
-
-# -- the two kinds of links --------------------------------------------------------------------------------------------
-# Messages in flight in a seeded run, for the two kinds of links. `sim.network` and `sim.faults` define the rules.
+# -- the two kinds of links, as `sim.network` and `sim.faults` define them ---------------------------------------------
 
 DELAY = 1_000_000
 """Microseconds by which a delayed message arrives later."""

@@ -47,7 +47,7 @@ class CrashPoint(NamedTuple):
 
 
 class FailedRun(NamedTuple):
-    """A run that failed: its choices up to the failure, and the claim that does not hold or the rule that raised."""
+    """A run that failed: its choices up to the failure, and the invariant that is violated or the rule that raised."""
 
     seed: int
     crash: CrashPoint | None
@@ -79,7 +79,7 @@ class Storms:
         self._without_faults = replace(self._profile, loss=0, duplication=0, delay=0)
         self._faults = [(INJECT[verb], round(rate * CERTAIN)) for verb, rate in conditions.per_step if rate]
         self._always_strikes = sum(rate for _, rate in self._faults) >= CERTAIN
-        self._claims = InvariantIndex(self.cast, cast.invariants, self.cast.eventually)
+        self._index = InvariantIndex(self.cast, cast.invariants, self.cast.eventually)
         self._nodes = CachedNodes(self.cast)
 
     def shortest_failure(self, runs: Iterable[tuple[int, CrashPoint | None]], steps: int) -> FailedRun | None:
@@ -121,7 +121,7 @@ class Storms:
     def _play(self, seed: int, crash: CrashPoint | None, steps: int, trail: list[Pick]) -> None:
         if self._nodes.is_full:
             self._nodes.free()
-            self._claims.rebuild()
+            self._index.rebuild()
             self._nodes = CachedNodes(self.cast)
         run = self._begin(seed, trail)
         try:
@@ -132,7 +132,7 @@ class Storms:
             end = run.now + self.patience
             while len(trail) < steps:
                 if not self._advance(run, end):
-                    if violation := run.claims.unfulfilled():
+                    if violation := run.monitor.unfulfilled():
                         raise InvariantViolated(violation)
                     return
         finally:
@@ -140,7 +140,7 @@ class Storms:
 
     def _begin(self, seed: int, trail: list[Pick]) -> Run:
         kind = run_on_links_of(self.cast)
-        return kind(seed, self._nodes, self._claims, self._profile, steps=0, trail=trail)
+        return kind(seed, self._nodes, self._index, self._profile, steps=0, trail=trail)
 
     def _advance(self, run: Run, end: int) -> bool:
         """A fault or the next event. False if nothing more happens."""
@@ -153,7 +153,7 @@ class Storms:
                 if drawn < 0:
                     before = run.faults
                     inject(run)
-                    run.claims.check()
+                    run.monitor.check()
                     if self._always_strikes and run.faults == before:
                         break  # no node or link is left for it, so time must pass
                     return True
@@ -190,6 +190,6 @@ def _crashes(after: int, me: Address, unwritten: int) -> Iterable[CrashPoint]:
 def _crash(run: Run, point: CrashPoint) -> None:
     if point.synced:
         run.take(point.node, disk_sync(point.node, point.synced))
-        run.claims.check()
+        run.monitor.check()
     run.crash_keeping(point.node, point.kept, point.torn, "crash")
-    run.claims.check()
+    run.monitor.check()

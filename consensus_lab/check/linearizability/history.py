@@ -71,10 +71,6 @@ class Operation:
 History = tuple[Operation, ...]
 
 
-# -- recording ---------------------------------------------------------------------------------------------------------
-# Records the calls of real clients and their answers as a history.
-
-
 class Recorder:
     """Records a history. `clock` returns whole numbers that never decrease, such as `time.monotonic_ns`.
 

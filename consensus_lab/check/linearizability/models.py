@@ -1,4 +1,8 @@
-"""The objects whose histories can be judged, by name."""
+"""Sequential specifications: objects that do one thing at a time. Each verb is a method from a state to the next.
+
+A method gets the state, the client and the arguments of the call. It returns the next state and the answer, or None if
+the call cannot take effect in this state. States are hashable values.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +16,6 @@ from consensus_lab.check.linearizability.history import Operation
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
-
-# -- model -------------------------------------------------------------------------------------------------------------
-# Sequential specifications: objects that do one thing at a time. Each verb is a method from a state to the next.
-#
-# A method gets the state, the client and the arguments of the call. It returns the next state and the answer, or None
-# if the call cannot take effect in this state. States are hashable values.
 
 Effect = tuple[Hashable, Any] | None
 """The next state and the answer; None if the call is impossible in this state."""
@@ -112,7 +110,6 @@ def _written(method: Any) -> str:
 
 
 # -- small objects -----------------------------------------------------------------------------------------------------
-# Small objects: a register, a key-value store, locks and a queue. Each method is a verb; see `Model` for its form.
 
 
 class Register(Model):
@@ -340,7 +337,5 @@ def _refusal(tree: Tree, path: str, version: int) -> str | None:
         return NO_NODE
     return None if version in (ANY, tree[path].version) else BAD_VERSION
 
-
-# -- by name -----------------------------------------------------------------------------------------------------------
 
 MODELS: dict[str, type[Model]] = {kind.name: kind for kind in (KeyValue, Register, Lock, Queue, Znodes)}

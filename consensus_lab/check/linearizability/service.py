@@ -1,4 +1,4 @@
-"""Makes a service of a sequential model: adds clients to a cast of servers, and the claims about their answers.
+"""Makes a service of a sequential model: adds clients to a cast of servers, and the invariants about their answers.
 
 An operation is any message. The method of the model that has its name judges it: ``Add(key, amount)`` is
 ``add(state, by, key, amount)``, and ``TryAcquire(lock)`` is ``try_acquire(state, by, lock)``.
@@ -30,7 +30,7 @@ WIDTH = 90
 
 
 def with_service(cast: Cast, model: Model, operations: Operations, *, clients: int = 2, calls: int = 2) -> Cast:
-    """The cast with the clients c1, c2 ..., `calls` requests for each, and the claims LINEARIZABLE and ANSWERED.
+    """The cast with the clients c1, c2 ..., `calls` requests for each, and the checks LINEARIZABLE and ANSWERED.
 
     Raises ValueError if the model has no method for one of the operations.
     """
@@ -100,7 +100,7 @@ class ModelService(Service):
         return as_text(minimise(part, self.model), WIDTH, moments=False).splitlines() if part else []
 
 
-# -- the history ------------------------------------------------------------------------------------------------------
+# -- the history -------------------------------------------------------------------------------------------------------
 
 
 def as_operation(client: Address, operation: Any, moment: int) -> Operation:
@@ -150,7 +150,7 @@ def _judged(key: Any, operations: History, model: Model) -> PartVerdict:
 @invariant("LINEARIZABLE", "a single server could have given the same answers")
 def linearizable(view: View) -> str | None:
     service = view.cast.service
-    assert isinstance(service, ModelService), "this claim is for a cast that `with_service` has made"
+    assert isinstance(service, ModelService), "this invariant is for a cast that `with_service` has made"
     part = _offending(service.model, _until_last_answer(view))
     if part is None:
         return None

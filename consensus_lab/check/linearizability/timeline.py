@@ -1,7 +1,7 @@
 """The timeline of a window: a lane for each client, and a bar for each operation, with time to the right.
 
-Only the order of the moments counts, so each takes as much room as the labels need. This module draws text; `drawing`
-makes SVG from the same geometry.
+Only the order of the moments counts, so each takes as much room as the labels need. Text and SVG have the same
+geometry.
 """
 
 from __future__ import annotations
@@ -192,8 +192,7 @@ def counted(operations: Iterable[Operation]) -> list[str]:
     return [f"{call} ×{count}" if count > 1 else call for call, count in sorted(calls.items())]
 
 
-# -- as SVG ------------------------------------------------------------------------------------------------------------
-# A timeline as SVG. It needs no other files, and uses the colours of the page around it.
+# -- as SVG, which needs no other files and uses the colours of the page around it -------------------------------------
 
 COLUMN, LANE, BAR, MARGIN = 7.4, 34, 22, 12
 """Pixels: the width of a character, the distance of two lanes, the height of a bar, and the margin."""

@@ -126,10 +126,6 @@ def without_annotations(code: ast.AST) -> Iterator[ast.AST]:
                 yield from without_annotations(child)
 
 
-# -- findings ----------------------------------------------------------------------------------------------------------
-# A problem in a user's code, with its place and its correction.
-
-
 @dataclass(frozen=True, order=True)
 class Finding:
     """`file` and `line` say where, `what` is wrong, and `remedy` is what to do instead."""
@@ -147,9 +143,6 @@ def sorted_findings(findings: Iterable[Finding]) -> list[Finding]:
     """Sorted by place, without duplicates."""
     return sorted(set(findings))
 
-
-# -- places ------------------------------------------------------------------------------------------------------------
-# One function or class of a module, as the rules see it.
 
 MUTABLE_CALLS = frozenset(
     ("list", "dict", "set", "bytearray", "collections.defaultdict", "collections.deque", "collections.Counter")
