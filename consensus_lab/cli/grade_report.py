@@ -12,8 +12,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.analysis.linting import lint_file
-from consensus_lab.check.lint import Finding
-from consensus_lab.check.lint.rules import CLOCK, DICE, SHARED
+from consensus_lab.check.lint import CLOCK, DICE, SHARED, Finding
 from consensus_lab.cli.terminal_lines import fitted, paragraphs, terminal_width
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import LOOK, command_in, without_the_run

@@ -275,10 +275,9 @@ def of_boards() -> Iterator[Sentence]:
 
 def of_lint() -> Iterator[Sentence]:
     """What `lint` finds, and what to do instead."""
-    for path in sorted((PACKAGE / "check" / "lint").glob("*.py")):
-        for text in _finished(ast.parse(path.read_text(encoding="utf-8"))):
-            if len(WORDS.findall(text)) > 1:
-                yield Sentence(text, f"check/lint/{path.name}")
+    for text in _finished(ast.parse((PACKAGE / "check" / "lint.py").read_text(encoding="utf-8"))):
+        if len(WORDS.findall(text)) > 1:
+            yield Sentence(text, "check/lint.py")
 
 
 def of_checker() -> Iterator[Sentence]:

@@ -311,7 +311,7 @@ class Space:
         commute: Commute | None = None,
         freeze: Freezer | None = None,
     ) -> None:
-        """`aspects`: what to track for the invariants. `commute`: the user's word on which order all invariants need."""
+        """`aspects`: what to track for the invariants. `commute`: the user's word on which order they all need."""
         self.cast = cast
         self.bound = bound
         self._ran = RanInTimers()

@@ -130,7 +130,9 @@ def more_failures(campaign: Campaign, first: Failure, seeds: Iterable[int]) -> l
         if spent or len(found) >= MOST_FAILURES or min(map(_length, found)) <= SHORT_ENOUGH or never_ends(found[-1]):
             break
         found += filter(None, [campaign.run([seed])])
-    return [failure for failure in found[1:] if _kind(failure) == _kind(first) and not never_ends(failure)]
+    return [
+        failure for failure in found[1:] if _what_failed(failure) == _what_failed(first) and not never_ends(failure)
+    ]
 
 
 def never_ends(failure: Failure) -> bool:
@@ -138,7 +140,7 @@ def never_ends(failure: Failure) -> bool:
     return isinstance(failure.error, RuleRaised) and failure.error.failure.never_ends
 
 
-def _kind(failure: Failure) -> str:
+def _what_failed(failure: Failure) -> str:
     """The rule that raised, or the invariant that failed."""
     error = failure.error
     return error.failure.rule if isinstance(error, RuleRaised) else error.violation.invariant.name

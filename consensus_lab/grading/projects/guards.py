@@ -30,9 +30,7 @@ from types import FrameType, ModuleType
 from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
-from consensus_lab.check.lint import Finding, lint_source
-from consensus_lab.check.lint.rules import CLOCK, DICE, changed_by
-from consensus_lab.check.lint.source import FUNCTIONS, Source, assignments
+from consensus_lab.check.lint import CLOCK, DICE, FUNCTIONS, Finding, Source, assignments, changed_by, lint_source
 from consensus_lab.check.shared_state import Variable, as_at_first, put_back, variables_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.runner import probes
