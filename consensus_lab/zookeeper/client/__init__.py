@@ -31,7 +31,7 @@ from consensus_lab.zookeeper.client.errors import (
     SessionExpiredError,
     ZookeeperError,
 )
-from consensus_lab.zookeeper.client.operations import (
+from consensus_lab.zookeeper.client.security import (
     ANYONE_ID_UNSAFE,
     AUTH_IDS,
     CREATOR_ALL_ACL,

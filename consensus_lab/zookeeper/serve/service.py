@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
-from consensus_lab.zookeeper.serve.errors import LOG, Complaints
+from consensus_lab.zookeeper.serve.log import LOG, Complaints
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5
 from consensus_lab.zookeeper.wire.records import ConnectRequest

@@ -7,7 +7,6 @@ metrics; then it serves. Each step logs one line. (Apache: ZooKeeperServerMain.j
 from __future__ import annotations
 
 import asyncio
-import logging
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
@@ -23,6 +22,7 @@ from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.configuration.settings import NO_METRICS, PROMETHEUS, Settings
 from consensus_lab.zookeeper.serve.errors import BrokenError, DataDirError, KerberosError, MissingError, ServeError
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring import four_letter
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.monitoring.observation import Observation
@@ -38,7 +38,6 @@ from consensus_lab.zookeeper.serve.storage.snapshot_file import restore
 from consensus_lab.zookeeper.serve.storage.txn_log_file import GroupCommit, LogFile
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 
-LOG = logging.getLogger("consensus_lab.serve")
 LARGEST_RESTORE = 1 << 30  # bytes; the largest snapshot that the admin server accepts
 LOCK_TRIES, LOCK_AGAIN = 40, 0.05  # attempts to lock the data folders, and seconds between them
 

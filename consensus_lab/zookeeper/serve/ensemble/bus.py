@@ -11,7 +11,6 @@ with Connected: a learner that logged a proposal there would have a gap before i
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable
 from functools import partial
 from random import sample
@@ -22,7 +21,18 @@ from consensus_lab.net.host import Host
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Notification, address_of
 from consensus_lab.protocols.zab.application import Configuration
-from consensus_lab.protocols.zab.messages import NEWLEADER, UPTODATE, Activated, Closed, Connect, Connected, Proposed
+from consensus_lab.protocols.zab.messages import (
+    DIFF,
+    NEWLEADER,
+    SNAP,
+    TRUNC,
+    UPTODATE,
+    Activated,
+    Closed,
+    Connect,
+    Connected,
+    Proposed,
+)
 from consensus_lab.zookeeper.quorum.membership import Member
 from consensus_lab.zookeeper.quorum.messages import PeerError, Refused
 from consensus_lab.zookeeper.quorum.notifications import ReceivedVote
@@ -31,14 +41,13 @@ from consensus_lab.zookeeper.serve.ensemble.election_port import EarlyVotes, Ele
 from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
 from consensus_lab.zookeeper.serve.ensemble.known import Known
 from consensus_lab.zookeeper.serve.ensemble.links import Links
-from consensus_lab.zookeeper.serve.ensemble.measures import SYNCS
 from consensus_lab.zookeeper.serve.ensemble.network import Entrance, Listener, Listening, Unreachable, written
 from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection, Readable
 from consensus_lab.zookeeper.serve.ensemble.role_log import Roles, Search
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import DiskError
+from consensus_lab.zookeeper.serve.log import LOG
 
-LOG = logging.getLogger("consensus_lab.serve")
 CALL_AGAIN = 0.1  # seconds between attempts, because the leader may not listen yet
 REFUSALS = 10  # attempts until the leader counts as down
 PATIENCE = 60.0  # seconds that another server has at least to read some of what waits for it
@@ -47,6 +56,8 @@ LEAD_WITHIN = 1.0  # seconds for a follower to hear that a change of the ensembl
 
 IN_OTHERS = frozenset({Activated, Proposed})
 """Messages that Apache's servers send as a part of others: a configuration is in each notification and NEWLEADER."""
+SYNCS = {DIFF: "diff_count", TRUNC: "diff_count", SNAP: "snap_count"}
+"""The messages that begin a learner's synchronisation, and the counter for each."""
 
 
 class QuorumBus:

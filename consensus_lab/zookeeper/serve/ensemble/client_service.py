@@ -6,7 +6,6 @@ disconnected when the role changes. They reconnect with their sessions, perhaps 
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -17,12 +16,11 @@ from consensus_lab.zookeeper.quorum.batches import Prepared, txn_of
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
 from consensus_lab.zookeeper.quorum.messages import Requests
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.service import now
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.member import Member
-
-LOG = logging.getLogger("consensus_lab.serve")
 
 
 class LiveClientService:

@@ -10,7 +10,6 @@ Apache's servers read and write the same files. (QuorumPeerConfig.java, writeDyn
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -26,9 +25,9 @@ from consensus_lab.zookeeper.serve.configuration.properties import (
     read_properties,
 )
 from consensus_lab.zookeeper.serve.errors import DiskError
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.storage.data_dir import sync_folder
 
-LOG = logging.getLogger("consensus_lab.serve")
 ABOUT_SERVERS = re.compile(r"\s*(server\.|group|weight|dynamicConfigFile|peerType)")
 VERSIONED = re.compile(r"^\s*dynamicConfigFile\s*[=:\s].*\.dynamic\.[0-9a-f]+\s*$", re.MULTILINE)
 ABOUT_CLIENTS = re.compile(r"\s*clientPort(Address)?\s*[=:\s]")

@@ -34,7 +34,8 @@ from consensus_lab.zookeeper.serve.ensemble.network import (
     reason_for,
     written,
 )
-from consensus_lab.zookeeper.serve.errors import Complaints, StoreError
+from consensus_lab.zookeeper.serve.errors import StoreError
+from consensus_lab.zookeeper.serve.log import Complaints
 from consensus_lab.zookeeper.serve.security.port_unification import HANDSHAKE, peek
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, read_login, read_users
 from consensus_lab.zookeeper.serve.security.tls import NewestContext, accepting_context, new_context, with_servers

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -19,12 +18,12 @@ from consensus_lab.zookeeper.quorum.replica import Replica, ServerHistory
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, oldest_state
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received, Sent
 from consensus_lab.zookeeper.serve.errors import DamagedError
+from consensus_lab.zookeeper.serve.log import LOG
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.client_service import LiveClientService
     from consensus_lab.zookeeper.serve.ensemble.member import Member
 
-LOG = logging.getLogger("consensus_lab.serve")
 FROM_DISK = 20_000  # transactions that a learner may be sent from the log files; if it lacks more, it gets a snapshot
 AT_ONCE = 500  # transactions that are applied, or old nodes that are freed, in one turn of the event loop
 MOST_RECENT = 16 * 1024 * 1024  # bytes of processed transactions in memory; beyond that, half of them are kept

@@ -11,27 +11,21 @@ import logging
 import time
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from consensus_lab.kernel import Address
 from consensus_lab.protocols.election.messages import address_of
 from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
-from consensus_lab.protocols.zab.messages import DIFF, SNAP, TRUNC, State, SyncMode, ZabState
+from consensus_lab.protocols.zab.messages import State, SyncMode, ZabState
 from consensus_lab.zookeeper.quorum.membership import Member, bracketed
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
+from consensus_lab.zookeeper.serve.ensemble.bus import SYNCS, QuorumBus
 from consensus_lab.zookeeper.serve.ensemble.known import Known
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.java_text import socket_address
 from consensus_lab.zookeeper.serve.monitoring.metrics import Counter, Metrics
 from consensus_lab.zookeeper.serve.monitoring.statistics import EnsembleFacts, Facts
-
-if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
-
-LOG = logging.getLogger("consensus_lab.serve")
-
-SYNCS = {DIFF: "diff_count", TRUNC: "diff_count", SNAP: "snap_count"}
-"""The messages that begin a learner's synchronisation, and the counter for each."""
 
 
 class Server(Protocol):

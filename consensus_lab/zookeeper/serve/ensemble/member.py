@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import logging
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -61,6 +60,7 @@ from consensus_lab.zookeeper.serve.ensemble.network import Listening
 from consensus_lab.zookeeper.serve.ensemble.role_log import Progress, listed
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError, ServeError
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.observation import WAITS
 from consensus_lab.zookeeper.serve.recordings.recording import Recorder
 from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_did
@@ -73,7 +73,6 @@ from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.wire.paths import CONFIG
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 
-LOG = logging.getLogger("consensus_lab.serve")
 COMMIT_LOG_COUNT = 500  # transactions in memory for learners
 
 

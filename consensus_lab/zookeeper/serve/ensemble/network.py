@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import logging
 import socket
 import ssl
 import threading
@@ -19,7 +18,8 @@ from consensus_lab.net.platforms.event_loop import error_text
 from consensus_lab.zookeeper.quorum.membership import Place
 from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.serve.configuration.settings import listening_host
-from consensus_lab.zookeeper.serve.errors import Complaints, ListenError
+from consensus_lab.zookeeper.serve.errors import ListenError
+from consensus_lab.zookeeper.serve.log import LOG, Complaints
 from consensus_lab.zookeeper.serve.security.port_unification import listening_sockets
 from consensus_lab.zookeeper.serve.security.tls import reason_of
 
@@ -148,7 +148,6 @@ class Listener:
 # After a restart the old process may hold the port for a moment, or the network may not have the address yet.
 # electionPortBindRetry sets the number of attempts. (Apache: QuorumCnxManager.Listener.)
 
-LOG = logging.getLogger("consensus_lab.serve")
 AGAIN_AFTER = 1.0  # seconds between attempts
 
 Listen = Callable[[str | None, int], Awaitable[Listener]]

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import logging
 import shutil
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
@@ -53,11 +52,11 @@ from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
 from consensus_lab.zookeeper.serve.errors import DamagedError
+from consensus_lab.zookeeper.serve.log import LOG
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
 
-LOG = logging.getLogger("consensus_lab.serve")
 MOST_UNSENT = 4 * 1024 * 1024  # bytes in the send buffer; more wait
 MOST_UNWRITTEN = 8 * 1024 * 1024  # bytes that a learner reads before it waits for its disk
 MOST_READ = 32 * 1024  # bytes that a learner processes in one turn, while it is brought up to date

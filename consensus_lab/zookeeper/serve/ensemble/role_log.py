@@ -28,9 +28,8 @@ from consensus_lab.zookeeper.quorum.peer import GivenUp, QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.known import Known
 from consensus_lab.zookeeper.serve.ensemble.network import written
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Transfer
-from consensus_lab.zookeeper.serve.errors import Complaints, duration
+from consensus_lab.zookeeper.serve.log import LOG, Complaints, duration
 
-LOG = logging.getLogger("consensus_lab.serve")
 FREE_FAILURES = 2  # equal ones in a row, after which a learner calls again at once
 FIRST_PAUSE, LONGEST_PAUSE = 0.25, 4.0  # seconds
 

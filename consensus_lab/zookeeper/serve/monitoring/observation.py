@@ -7,7 +7,6 @@ the places that add to its metrics: SyncRequestProcessor.java, ServerStats.java 
 
 from __future__ import annotations
 
-import logging
 import time
 from collections import Counter, deque
 from functools import partial
@@ -16,11 +15,11 @@ from typing import NamedTuple
 from consensus_lab.zookeeper.core.acl import EnsembleProvider
 from consensus_lab.zookeeper.core.quota import Excess
 from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.service import Service
 from consensus_lab.zookeeper.wire.opcodes import EventType
 
-LOG = logging.getLogger("consensus_lab.serve")
 KEPT = 1024  # turns of the event loop whose writes are noted before they are summed up
 
 AT_ONCE = (

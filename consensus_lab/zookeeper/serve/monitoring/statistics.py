@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import digest_within
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.environment import most_open_files, open_files
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.tls import Handshakes, tell_refusal
@@ -226,8 +227,6 @@ def session_of(watcher: object) -> int:
 #
 # Only active if jvm.pause.monitor is true. Without a JVM the causes are a long step in the event loop or a busy
 # machine. (Apache: JvmPauseMonitor.java.)
-
-LOG = logging.getLogger("consensus_lab.serve")
 
 
 class PauseMonitor:

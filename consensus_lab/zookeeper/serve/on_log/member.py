@@ -13,7 +13,6 @@ serves clients once a command of its own has come back, because then it has all 
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import sys
 from collections.abc import Callable, Iterable, Sequence
@@ -40,6 +39,7 @@ from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError
 from consensus_lab.zookeeper.serve.faults.reports import Switches
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.on_log.recording import Recorder, address_of
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.standalone import Log, Standalone
@@ -47,7 +47,6 @@ from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 
-LOG = logging.getLogger("consensus_lab.serve")
 JOURNAL = "journal"
 LOOK_EVERY = 0.05  # seconds
 BEAT = 0.25

@@ -16,7 +16,7 @@ from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.notifications import GREETING
 from consensus_lab.zookeeper.serve.ensemble import bus, network, quorum_port
 from consensus_lab.zookeeper.serve.ensemble.network import Callers
-from consensus_lab.zookeeper.serve.errors import Complaints
+from consensus_lab.zookeeper.serve.log import Complaints
 from tests.ports import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, lead, playing, reach

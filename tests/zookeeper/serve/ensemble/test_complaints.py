@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.kernel.quorum import Hierarchical, Joint, Majority
 from consensus_lab.protocols.election.messages import UNTRUSTED, Notification, State, Vote, Zxid
 from consensus_lab.zookeeper.serve.ensemble.role_log import needs, standing
-from consensus_lab.zookeeper.serve.errors import MOST_SENTENCES, Complaints
+from consensus_lab.zookeeper.serve.log import MOST_SENTENCES, Complaints
 
 
 def test_a_trouble_is_told_at_first_when_it_changes_as_a_reminder_and_at_its_end(
