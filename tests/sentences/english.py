@@ -40,8 +40,7 @@ from consensus_lab.tui.screens.help import SIGNS
 from consensus_lab.tui.screens.settings import VERBS
 from consensus_lab.tui.widgets.space_time import STATUS_SIGNS
 from consensus_lab.zookeeper.serve.explained import WITHOUT_NUMBER
-from consensus_lab.zookeeper.simulation.messages import CHANGES
-from consensus_lab.zookeeper.simulation.requests import KINDS, Exists, GetChildren, GetData
+from consensus_lab.zookeeper.simulation.messages import CHANGES, KINDS, Exists, GetChildren, GetData
 from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
 
 WORDS = re.compile(r"(?<![\w{.])[a-z]+(?![\w}.=(])")

@@ -24,7 +24,7 @@ from consensus_lab.grading.servers.ensemble_clients import JOBS, PATIENCE, Work,
 from consensus_lab.grading.servers.trial_process import PortTaken
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.ports import HOST
-from consensus_lab.zookeeper.serve.server_process import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
 
 LOOK_EVERY = 0.1  # seconds
 LONELY = "/lonely"

@@ -25,8 +25,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
-from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
-from consensus_lab.zookeeper.serve.server_process import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 
 # -- apache ------------------------------------------------------------------------------------------------------------
 # Apache's ZooKeeper server, where it is installed, as a member of a student's ensemble.

@@ -13,7 +13,7 @@ from consensus_lab.site.dials import Control, Dial, Shown
 from consensus_lab.site.dials._runs import stage_of
 from consensus_lab.zookeeper.simulation import cast
 from consensus_lab.zookeeper.simulation.board.tree import tree_board
-from consensus_lab.zookeeper.simulation.requests import Create, GetData, Multi, SetData
+from consensus_lab.zookeeper.simulation.messages import Create, GetData, Multi, SetData
 
 OLD = {"host": b"db1", "port": b"5432"}
 NEW = {"host": b"db2", "port": b"6000"}

@@ -178,7 +178,7 @@ class NotYet:
         self._refuse()
 
 
-class Call(NotYet, Coroutine[Any, Any, Any]):
+class CheckedCoroutine(NotYet, Coroutine[Any, Any, Any]):
     """A coroutine, to be awaited or given to `asyncio.create_task`."""
 
     def __init__(self, work: Work) -> None:
@@ -250,7 +250,7 @@ def begin_in(loop: asyncio.AbstractEventLoop | None, make: Callable[..., Awaitab
     async def later() -> Any:
         return await make(*given)
 
-    call = Call(later())
+    call = CheckedCoroutine(later())
     if in_another_thread(loop):
         loop.call_soon_threadsafe(call.begin_unless_taken)
     return cast(Answer, call)
@@ -281,11 +281,11 @@ class Runnable(Awaitable[Any]):
 
 
 def checked(method: F) -> F:
-    """Makes an `async def` return a `Call`."""
+    """Makes an `async def` return a `CheckedCoroutine`."""
 
     @wraps(method)
-    def call(*given: Any, **named: Any) -> Call:
-        return Call(method(*given, **named))
+    def call(*given: Any, **named: Any) -> CheckedCoroutine:
+        return CheckedCoroutine(method(*given, **named))
 
     return cast(F, call)
 
@@ -294,8 +294,8 @@ def self_starting(method: F) -> F:
     """The same for a client's call that is done even if nobody awaits it: a plain listener cannot await."""
 
     @wraps(method)
-    def call(zk: Any, /, *given: Any, **named: Any) -> Call:
-        made, loop = Call(method(zk, *given, **named)), running_loop()
+    def call(zk: Any, /, *given: Any, **named: Any) -> CheckedCoroutine:
+        made, loop = CheckedCoroutine(method(zk, *given, **named)), running_loop()
         if loop is not None and not in_another_thread(zk.connection.home):  # another thread hands the call over
             loop.call_soon(made.begin_unless_taken)
         return made

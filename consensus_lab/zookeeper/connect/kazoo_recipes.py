@@ -24,7 +24,16 @@ from consensus_lab.zookeeper.client import (
     again,
 )
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
-from consensus_lab.zookeeper.connect.calls import Call, F, NotYet, Runnable, checked, do_in, outcome, running_loop
+from consensus_lab.zookeeper.connect.calls import (
+    CheckedCoroutine,
+    F,
+    NotYet,
+    Runnable,
+    checked,
+    do_in,
+    outcome,
+    running_loop,
+)
 from consensus_lab.zookeeper.recipes import barriers, locks, membership, naming, queues, semaphore
 from consensus_lab.zookeeper.recipes.basics import check_timeout, within
 from consensus_lab.zookeeper.recipes.exactly_once import delete_once
@@ -220,10 +229,10 @@ class Value(NotYet, Runnable):
 
     advice = "a counter's value must be read from ZooKeeper: write `await counter.value`"
 
-    def __init__(self, read: Callable[[], Call]) -> None:
+    def __init__(self, read: Callable[[], CheckedCoroutine]) -> None:
         self._read = read
 
-    def __call__(self) -> Call:
+    def __call__(self) -> CheckedCoroutine:
         return self._read()
 
     def __await__(self) -> Generator[Any, Any, Any]:
@@ -239,7 +248,7 @@ class Counter(naming.Counter):
 
     @property
     def value(self) -> Value:
-        return Value(cast(Callable[[], Call], self._read))
+        return Value(cast(Callable[[], CheckedCoroutine], self._read))
 
 
 class Party(Sized, membership.Party):

@@ -26,7 +26,7 @@ class NoQuorum:
 
 
 @message
-class Refused:
+class LeaderRefuses:
     """A learner's own server reports that the leader refuses connections. `connection` is the attempt's number."""
 
     connection: int

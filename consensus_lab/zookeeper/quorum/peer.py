@@ -27,7 +27,14 @@ from consensus_lab.protocols.zab.messages import (
     Zxid,
 )
 from consensus_lab.zookeeper.quorum.lost_data import LostDataPeer
-from consensus_lab.zookeeper.quorum.messages import DiskStalled, NoQuorum, Refused, Requests, StillComing, WriteSoFar
+from consensus_lab.zookeeper.quorum.messages import (
+    DiskStalled,
+    LeaderRefuses,
+    NoQuorum,
+    Requests,
+    StillComing,
+    WriteSoFar,
+)
 from consensus_lab.zookeeper.quorum.notifications import LAST_ROUND, zxid_of
 from consensus_lab.zookeeper.quorum.observer_master import ObserverMaster, ObserverTick, OfObserver
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
@@ -198,8 +205,8 @@ class QuorumPeer(LostDataPeer):
 
     # -- a learner -----------------------------------------------------------------------------------------------------
 
-    @upon(Refused, when=LEARNING)
-    def find_nobody(self, refused: Refused, ctx: Context) -> None:
+    @upon(LeaderRefuses, when=LEARNING)
+    def find_nobody(self, refused: LeaderRefuses, ctx: Context) -> None:
         """Look for another leader at once: refused connections mean that the server is down, not that it is slow."""
         if refused.connection == self.connection and not self.connected:
             self.give_up("the leader does not listen", ctx)

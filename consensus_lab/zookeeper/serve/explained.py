@@ -290,12 +290,12 @@ def transaction(logged: LoggedTxn) -> str:
         zxid=hexadecimal(header.zxid),
         time=moment(header.time),
         who=who,
-        deed=deed(txn, header.type),
+        deed=action_of(txn, header.type),
     )
     return text + (tr(" (digest {digest})", digest=hexadecimal(digest.tree_digest)) if digest else "")
 
 
-def deed(txn: Any, type: int) -> str:
+def action_of(txn: Any, type: int) -> str:
     """Describe what a transaction does."""
     match txn:
         case r.CreateTxn() | r.CreateTxnV0():
@@ -335,7 +335,7 @@ def _other_deed(txn: Any, type: int) -> str:
         case r.CloseSessionTxn(paths):
             return tr("ends, which deletes {paths}", paths=", ".join(paths) or tr("no nodes"))
         case tuple():
-            return tr("; ").join(deed(part.txn, part.type) for part in txn) or tr("does nothing")
+            return tr("; ").join(action_of(part.txn, part.type) for part in txn) or tr("does nothing")
     return tr("ends") if type == OpCode.close_session else tr("does {operation}", operation=OpCode(type).name)
 
 

@@ -17,7 +17,6 @@ from typing import Any, Protocol
 from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.server import Server
-from consensus_lab.zookeeper.serve.client_port import ClientPort
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.configuration.settings import NO_METRICS, PROMETHEUS, Settings
@@ -30,7 +29,7 @@ from consensus_lab.zookeeper.serve.monitoring.statistics import EnsembleFacts, P
 from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_did
 from consensus_lab.zookeeper.serve.security.sasl import read_users
 from consensus_lab.zookeeper.serve.security.tls import new_context, server_context, with_operators
-from consensus_lab.zookeeper.serve.service import Service, now
+from consensus_lab.zookeeper.serve.service import ClientPort, Service, now
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.housekeeping import PurgeTask, SnapshotRule, Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, recover

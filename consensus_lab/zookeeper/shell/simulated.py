@@ -9,7 +9,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core.acl import read_acl
 from consensus_lab.zookeeper.shell.usage import Given, Usage, words_of
-from consensus_lab.zookeeper.simulation import requests as r
+from consensus_lab.zookeeper.simulation import messages as r
 from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode
 from consensus_lab.zookeeper.wire.paths import is_valid
 

@@ -16,8 +16,7 @@ from consensus_lab.kernel import Address, Context, Disconnected, upon
 from consensus_lab.zookeeper.client.api import ZooKeeper
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
-from consensus_lab.zookeeper.simulation.client_view import ClientView
-from consensus_lab.zookeeper.simulation.live_client import LiveClient
+from consensus_lab.zookeeper.simulation.live_client import ClientView, LiveClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, Received, ServerOutcome
 from consensus_lab.zookeeper.simulation.messages import Age, Call, HungUp, Reply
 from consensus_lab.zookeeper.simulation.replaced_parts import server_parts

@@ -15,10 +15,9 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation import recipe_errors
-from consensus_lab.zookeeper.simulation.client_view import ClientView, Outcome
-from consensus_lab.zookeeper.simulation.live_client import LiveClient
+from consensus_lab.zookeeper.simulation.live_client import ClientView, LiveClient, Outcome
+from consensus_lab.zookeeper.simulation.messages import REQUESTS
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
-from consensus_lab.zookeeper.simulation.requests import REQUESTS
 
 BEAT = 3.0
 """Seconds between two pings, where clocks go."""

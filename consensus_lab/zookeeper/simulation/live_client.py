@@ -10,9 +10,10 @@ from collections.abc import Callable, Coroutine, Generator, Hashable
 from contextvars import copy_context
 from itertools import count
 from operator import itemgetter
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Disconnected, Start
+from consensus_lab.kernel.cast import SHIPPED
 from consensus_lab.zookeeper.client.api import ZooKeeper
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
@@ -24,10 +25,10 @@ from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.simulation import recipe_errors
-from consensus_lab.zookeeper.simulation.client_view import ClientView, Outcome, RecipeLine
 from consensus_lab.zookeeper.simulation.coroutine_state import ValueFreezer
 from consensus_lab.zookeeper.simulation.live_server import TIMEOUT
 from consensus_lab.zookeeper.simulation.messages import (
+    Auth,
     Connect,
     Connected,
     Event,
@@ -41,15 +42,62 @@ from consensus_lab.zookeeper.simulation.messages import (
     Turn,
     Write,
     Written,
+    watch_kind,
 )
 from consensus_lab.zookeeper.simulation.recipe_errors import close_quietly
 from consensus_lab.zookeeper.simulation.replaced_parts import client_parts, replace_parts
-from consensus_lab.zookeeper.simulation.requests import Auth, watch_kind
 from consensus_lab.zookeeper.simulation.wire import frame_of_answer, frame_of_event, frame_of_request, requests_in
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse
+
+# -- client view -------------------------------------------------------------------------------------------------------
+# The visible state of a simulated client, and its reaction to a message.
+
+
+class Outcome(NamedTuple):
+    """The reaction of a client to a message."""
+
+    sent: tuple[Any, ...]  # to the server, in order
+    answers: tuple[Any, ...]  # answers to commands from the screen or a story
+    sleeps: tuple[tuple[Slept, float], ...]
+    aside: tuple[Turn | Write, ...]  # to itself, and to the store
+    xid: int = 0  # of its last request so far
+
+
+class RecipeLine(NamedTuple):
+    """Where one frame of a recipe stands."""
+
+    file: str
+    number: int
+    module: str
+
+
+class ClientView(NamedTuple):
+    """The state of a client that a screen and a claim can see."""
+
+    state: KeeperState = KeeperState.CONNECTING
+    session: int = 0
+    holds: tuple[str, ...] = ()
+    outgoing: tuple[str, ...] = ()
+    pending: tuple[str, ...] = ()
+    watches: tuple[str, ...] = ()
+    lines: tuple[RecipeLine, ...] = ()  # where the recipe stands, the outermost frame first
+    ended: str = ""  # the end of the recipe
+    answer: Any = None  # the last one to a command from outside
+    watchers: int = 0  # of all its watches together
+
+    @property
+    def place(self) -> str:
+        """``line 25``: where the recipe stands in the user's own file, else in which module of this package."""
+        own = [line for line in self.lines if not line.module.startswith(SHIPPED)]
+        if own:
+            return f"line {own[-1].number}"
+        return f"{self.lines[-1].module.rpartition('.')[2]}.py, line {self.lines[-1].number}" if self.lines else ""
+
+
+# -- live client -------------------------------------------------------------------------------------------------------
 
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
 """A recipe: a coroutine function, or a class with a coroutine `play(zk)`."""

@@ -10,8 +10,8 @@ from consensus_lab.kernel import Address, Context, Disconnected, Process, Recove
 from consensus_lab.kernel.display import Listing, Outline
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.live_server import TICK, Detail, LiveServer, Received, ServerView, Znode
+from consensus_lab.zookeeper.simulation.messages import REQUESTS
 from consensus_lab.zookeeper.simulation.object_state import ObjectState
-from consensus_lab.zookeeper.simulation.requests import REQUESTS
 from consensus_lab.zookeeper.wire.paths import parent_of
 
 TIMEOUT = 10.0

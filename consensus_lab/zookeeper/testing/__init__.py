@@ -23,8 +23,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.faults.arguments import FaultError
     from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, NotTriedWarning, Tried
-    from consensus_lab.zookeeper.testing.several import Ensemble
-    from consensus_lab.zookeeper.testing.single import Server
+    from consensus_lab.zookeeper.testing.servers import Ensemble, Server
 
 __all__ = ["Ensemble", "FaultError", "LostAnswerError", "NotTriedWarning", "Server", "Tried", "ensemble", "server"]
 
@@ -34,11 +33,11 @@ real_clock = partial(time.monotonic)
 """Bound before any test can freeze the clock. freezegun would find the bare function here, and replace it."""
 
 PLACES = {
-    "Ensemble": "testing.several",
+    "Ensemble": "testing.servers",
     "FaultError": "serve.faults.arguments",
     "LostAnswerError": "testing.answers_report",
     "NotTriedWarning": "testing.answers_report",
-    "Server": "testing.single",
+    "Server": "testing.servers",
     "Tried": "testing.answers_report",
 }
 
@@ -54,7 +53,7 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
         from consensus_lab.zookeeper.testing.processes import launched
 
         with launched(None, settings, more) as processes:
-            from consensus_lab.zookeeper.testing.single import Server  # while the server imports its own modules
+            from consensus_lab.zookeeper.testing.servers import Server  # while the server imports its own modules
 
             return Server(processes)
 
@@ -67,7 +66,7 @@ def ensemble(settings: Mapping[str, object] | None = None, /, *, size: int = 3, 
         from consensus_lab.zookeeper.testing.processes import check_size, launched
 
         with launched(check_size(size), settings, more) as processes:
-            from consensus_lab.zookeeper.testing.several import Ensemble
+            from consensus_lab.zookeeper.testing.servers import Ensemble
 
             return Ensemble(processes)
 

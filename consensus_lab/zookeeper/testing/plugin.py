@@ -17,9 +17,7 @@ import pytest
 from consensus_lab.zookeeper import testing
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.testing.servers import Servers
-    from consensus_lab.zookeeper.testing.several import Ensemble
-    from consensus_lab.zookeeper.testing.single import Server
+    from consensus_lab.zookeeper.testing.servers import Ensemble, Server, Servers
 
 __tracebackhide__ = True
 

@@ -130,7 +130,7 @@ def test_too_many_requests_delay_their_sender_and_none_is_lost(tmp_path: Path) -
 def test_a_client_that_reads_gets_large_answers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: list[tuple[OpCode, SetDataRequest]]
 ) -> None:
-    monkeypatch.setattr("consensus_lab.zookeeper.serve.client_port.MOST_UNSENT", 1 << 20)
+    monkeypatch.setattr("consensus_lab.zookeeper.serve.service.MOST_UNSENT", 1 << 20)
     with serving(tmp_path) as server, Wire(server.port) as client:
         client.connect()
         client.call(OpCode.create, create("/a", bytes(50_000)))
@@ -142,7 +142,7 @@ def test_a_client_that_reads_gets_large_answers(
 def test_a_client_that_does_not_read_is_disconnected_and_delays_no_other(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("consensus_lab.zookeeper.serve.client_port.MOST_UNSENT", 1 << 20)
+    monkeypatch.setattr("consensus_lab.zookeeper.serve.service.MOST_UNSENT", 1 << 20)
     with serving(tmp_path) as server, Wire(server.port) as deaf, Wire(server.port) as client:
         deaf.connect()
         client.connect()
@@ -160,7 +160,7 @@ def test_a_client_that_does_not_read_is_disconnected_and_delays_no_other(
 def test_a_client_that_does_not_read_is_not_waited_for_when_its_session_is_over(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("consensus_lab.zookeeper.serve.client_port.LINGER", 0.05)
+    monkeypatch.setattr("consensus_lab.zookeeper.serve.service.LINGER", 0.05)
     with serving(tmp_path, "tickTime=50") as server, Wire(server.port) as deaf:
         deaf.connect(BRIEF)
         deaf.call(OpCode.create, create("/a", bytes(900_000)))

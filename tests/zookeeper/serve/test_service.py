@@ -16,10 +16,9 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.settings import Settings as CoreSettings
 from consensus_lab.zookeeper.serve import service as service_module
-from consensus_lab.zookeeper.serve.client_port import Client
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
-from consensus_lab.zookeeper.serve.service import Service
+from consensus_lab.zookeeper.serve.service import Client, Service
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode

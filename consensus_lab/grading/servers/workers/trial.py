@@ -38,8 +38,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import start_apart
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, SessionExpiredError, ZooKeeper
 from consensus_lab.zookeeper.connect import connect
-from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
-from consensus_lab.zookeeper.serve.server_process import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 
 ROLES = {"m1": MASTER, "m2": MASTER, "w1": WORKER, "w2": WORKER, "w3": WORKER}
 BATCH = 6  # tasks

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -25,28 +25,37 @@ from consensus_lab.net.events import Report, silent
 from consensus_lab.protocols.election.messages import UNTRUSTED, address_of
 from consensus_lab.protocols.zab.learner import CONNECT_WITHIN
 from consensus_lab.protocols.zab.learner_handler import Stage
-from consensus_lab.protocols.zab.messages import Snapshot, State
+from consensus_lab.protocols.zab.messages import REQUEST, SNAP, ZERO, Snapshot, State, Txn, Zxid
 from consensus_lab.protocols.zab.server import Settings as ZabSettings
+from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
+from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Settings
+from consensus_lab.zookeeper.quorum.batches import Prepared, txn_of
+from consensus_lab.zookeeper.quorum.handshake import STEP_OF
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
 from consensus_lab.zookeeper.quorum.learning_server import LearningServer
 from consensus_lab.zookeeper.quorum.membership import Member as Line
+from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.notifications import long_of, zxid_of
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.quorum.read_only_server import ReadOnlyServer
 from consensus_lab.zookeeper.quorum.reconfig import Reconfigurator
+from consensus_lab.zookeeper.quorum.replica import Replica, ServerHistory
 from consensus_lab.zookeeper.quorum.snapshots import SnapshotLimit
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
-from consensus_lab.zookeeper.serve.ensemble.client_service import LiveClientService
 from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
 from consensus_lab.zookeeper.serve.ensemble.files import (
     QuorumFiles,
+    advice,
     last_logged,
+    load_as_of,
+    note_lost_data,
+    oldest_state,
     read_epochs,
     refuse_gap,
     unbroken_since,
@@ -54,11 +63,10 @@ from consensus_lab.zookeeper.serve.ensemble.files import (
 from consensus_lab.zookeeper.serve.ensemble.host import QuorumHost
 from consensus_lab.zookeeper.serve.ensemble.known import Known
 from consensus_lab.zookeeper.serve.ensemble.links import Links
-from consensus_lab.zookeeper.serve.ensemble.live_history import FROM_DISK, LiveHistory, LiveReplica, discard
 from consensus_lab.zookeeper.serve.ensemble.measures import Measures
 from consensus_lab.zookeeper.serve.ensemble.network import Listening
 from consensus_lab.zookeeper.serve.ensemble.role_log import Progress, listed
-from consensus_lab.zookeeper.serve.ensemble.snapshots import Received
+from consensus_lab.zookeeper.serve.ensemble.snapshots import Received, Sent
 from consensus_lab.zookeeper.serve.errors import BrokenError, DamagedError, ServeError
 from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.observation import WAITS
@@ -67,7 +75,6 @@ from consensus_lab.zookeeper.serve.security.audit_log import audit_log, server_d
 from consensus_lab.zookeeper.serve.security.sasl import read_sections
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.standalone import Log, Standalone
-from consensus_lab.zookeeper.serve.storage.lost_disk import advice, note_lost_data
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.wire.paths import CONFIG
@@ -435,3 +442,285 @@ class OwnAddresses:
         """Wait until a move in progress is finished."""
         if self._moving is not None:
             await asyncio.wait([self._moving])
+
+
+# -- client service ----------------------------------------------------------------------------------------------------
+# Serves the clients of a server in an ensemble while the server has a role, and none while it has no role.
+#
+# The service and its ports stay open. Each new role gets a new `LeadingServer` or `LearningServer`. All clients are
+# disconnected when the role changes. They reconnect with their sessions, perhaps to another server.
+
+
+class LiveClientService:
+    """The `ClientService` of a running server. `tell` sends a message to its process."""
+
+    def __init__(self, member: Member, tell: Callable[[Any], None]) -> None:
+        self.role = ""  # leader, follower, observer or read-only; empty: none
+        self._member = member
+        self._tell = tell
+        self._leading: LeadingServer | None = None
+        self._learning: LearningServer | None = None
+
+    # -- roles ---------------------------------------------------------------------------------------------------------
+
+    def lead(self, database: Database, epoch: int) -> None:
+        self._leading = self._member.leading_server(database, epoch)
+        self._begin("leader", database, self._leading)
+
+    def learn(self, database: Database, *, observing: bool) -> None:
+        self._learning = self._member.learning_server(database)
+        self._begin("observer" if observing else "follower", database, self._learning)
+
+    def read_only(self, database: Database) -> None:
+        self._begin("read-only", database, self._member.read_only_server(database))
+
+    def _begin(self, role: str, database: Database, core: LeadingServer | LearningServer) -> None:
+        self.role = role
+        self._member.begin(database, core)
+        LOG.info("serving as %s, from zxid %#x on", role, database.tree.last_processed_zxid)
+
+    def leave(self) -> None:
+        LOG.info("no longer %s: clients are not served until a leader is found", self.role)
+        self.role = ""
+        self._member.end()
+        if self._leading is not None:
+            self._leading.end()
+        self._leading = self._learning = None
+
+    # -- writes --------------------------------------------------------------------------------------------------------
+
+    def submit(self, batch: Sequence[Any]) -> None:
+        """Give a batch to the process. A leader's has log records to propose, a learner's has forwarded writes."""
+        if self._leading is not None:
+            self._member.facts.proposed(batch)
+            self._tell(Prepared(tuple(map(txn_of, batch))))
+        elif self._learning is not None:
+            self._tell(Requests(tuple(batch)))
+
+    def committed(self, txns: Sequence[Txn]) -> None:
+        self._member.facts.committed(len(txns))
+        if self._learning is not None:
+            self._member.answered(self._learning.committed(txns, now()))
+        else:
+            self._member.service.durable(len(txns))
+            self._member.observation.durable(len(txns))
+
+    # -- as a leader ---------------------------------------------------------------------------------------------------
+
+    @property
+    def last_zxid(self) -> int:
+        return self._leading.last_zxid if self._leading is not None else 0
+
+    def take_forwarded_writes(self, learner: Address, writes: Sequence[REQUEST]) -> None:
+        if self._leading is not None:
+            self._leading.take_forwarded_writes(learner, writes, now())
+            self._member.service.end_turn_soon()
+
+    def revalidate(self, learner: Address, session: int, timeout: int) -> bool:
+        return self._leading is not None and self._leading.revalidate(learner, session, timeout, now())
+
+    def touch(self, sessions: Iterable[tuple[int, int]]) -> None:
+        if self._leading is not None:
+            self._leading.touch(sessions, now())
+        elif self._learning is not None:
+            self._learning.touch_for_observer(sessions)
+
+    # -- as a learner --------------------------------------------------------------------------------------------------
+
+    def synced(self) -> None:
+        if self._learning is not None:
+            self._member.answered(self._learning.synced(now()))
+
+    def revalidated(self, session: int, valid: bool) -> None:
+        if self._learning is not None:
+            self._member.answered(self._learning.revalidated(session, valid, now()))
+
+    def touched(self) -> tuple[tuple[int, int], ...]:
+        return self._learning.touched() if self._learning is not None else ()
+
+
+# -- live history ------------------------------------------------------------------------------------------------------
+# The tree and the log of a running server in an ensemble, with their older parts in files.
+
+FROM_DISK = 20_000  # transactions that a learner may be sent from the log files; if it lacks more, it gets a snapshot
+AT_ONCE = 500  # transactions that are applied, or old nodes that are freed, in one turn of the event loop
+MOST_RECENT = 16 * 1024 * 1024  # bytes of processed transactions in memory; beyond that, half of them are kept
+SPARE_NODES, SPARE_BYTES = 50_000, 32 * 1024 * 1024  # a tree up to this size stays while a leader sends another
+
+
+async def discard(tree: DataTree) -> None:
+    """Free the nodes of a tree that another one has replaced, some in each turn of the event loop.
+
+    The servers of earlier roles still refer to it, in cycles that the garbage collector does not search for: see
+    `tune_interpreter`.
+    """
+    while tree.nodes:
+        for _ in range(min(len(tree.nodes), AT_ONCE)):
+            tree.nodes.popitem()
+        await asyncio.sleep(0)
+    tree.clear()
+
+
+class LiveReplica(Replica):
+    """The tree of a running server."""
+
+    def __init__(self, member: Member, database: Database, client_service: LiveClientService) -> None:
+        super().__init__(database, client_service)
+        self._member = member
+
+    def snapshot(self) -> Sent:
+        """Return the tree for a learner."""
+        return Sent(self.database, self._member.folder)
+
+    def restore(self, state: Received) -> None:
+        """Use the tree that a leader has sent."""
+        self.database = state.database
+
+    def reload(self, base: Snapshot, log: Sequence[Txn], zxid: Zxid) -> None:
+        """Load the tree from the disk again. The process is paused until it is there."""
+        folder, tree = self._member.folder, self._member._new_tree()
+        self._member.host.hold_for(lambda: load_as_of(folder, long_of(zxid), tree), self._reloaded)
+
+    def _reloaded(self, database: Database) -> None:
+        LOG.info("data: read again, as of zxid %#x", database.tree.last_processed_zxid)
+        self.database = database
+
+
+class LiveHistory(ServerHistory):
+    """The log of a running server. Older transactions are in its files."""
+
+    application: LiveReplica
+
+    def __init__(self, *facts: Any) -> None:
+        super().__init__(*facts)
+        self.received = self.base.zxid  # the last snapshot from a leader
+        self.ahead: dict[Zxid, Sequence[Txn]] = {}  # see `read_ahead`: by the last zxid of a learner
+        self._recent_bytes = sum(len(txn.body) for txn in self.log)  # of the processed ones in `log`, or more
+        self._discarding: asyncio.Task[None] | None = None  # not None: the tree has made room for a leader's
+
+    @property
+    def folder(self) -> Path:
+        return self.application._member.folder.snapshot_dir
+
+    def _process(self, upto: int) -> None:
+        """Also limit the bytes in memory: a thousand transactions may have a gigabyte. The last one always stays."""
+        self._recent_bytes += sum([len(txn.body) for txn in self.log[self.processed : upto]])
+        super()._process(upto)
+        if self._recent_bytes > MOST_RECENT and self.processed:
+            first = self.processed - 1
+            self._recent_bytes = len(self.log[first].body)
+            while first and self._recent_bytes + len(self.log[first - 1].body) <= MOST_RECENT // 2:
+                first -= 1
+                self._recent_bytes += len(self.log[first].body)
+            if first:
+                self._forget(first)
+
+    def append(self, txn: Txn) -> None:
+        self.refuse_gap(txn.zxid)
+        super().append(txn)
+
+    def extend(self, txns: Sequence[Txn]) -> None:
+        self.refuse_gap(txns[0].zxid)
+        super().extend(txns)
+
+    def refuse_gap(self, zxid: Zxid) -> None:
+        """Stop before a log with a gap is written: an acknowledgement of this zxid holds for all earlier ones, too.
+
+        Raises DamagedError.
+        """
+        last = self.last_logged
+        if zxid != (last.epoch, last.counter + 1) and (zxid.epoch <= last.epoch or zxid.counter != 1):
+            raise DamagedError(f"the transaction {zxid} does not follow {last}, which is the last one in the log")
+
+    def logged_before(self, first: Zxid, known: Zxid = ZERO) -> Sequence[Txn]:
+        """Return the transactions that a learner lacks, from memory and from the log files.
+
+        Return nothing if a snapshot is quicker: for an empty server, or one that lacks too many transactions or too
+        many bytes. A committed transaction may not be in the files yet, because a quorum of other servers was quicker.
+        Then the files end before the transactions in memory begin, and cannot be used either.
+        """
+        remembered = super().logged_before(first)
+        if remembered and remembered[0].zxid <= known:
+            return remembered
+        if not self.log or known == ZERO or (known.epoch == first.epoch and first.counter - known.counter > FROM_DISK):
+            return ()
+        try:
+            older = self._older(known)
+        except (DamagedError, OSError) as error:
+            LOG.warning("a learner is sent a snapshot, because the log cannot be read: %s", error)
+            return ()
+        return (*older, *remembered) if older and older[-1].zxid == self.before else ()
+
+    def _older(self, known: Zxid) -> Sequence[Txn]:
+        """Return the transactions in the files from `known` on. Read only those that were not read ahead."""
+        ahead = self.ahead.get(known)
+        if ahead is None:
+            return self.read_files(self.oldest_in_memory(), known)
+        if not ahead or ahead[-1].zxid == self.before:
+            return ahead
+        rest = self.read_files(self.oldest_in_memory(), ahead[-1].zxid)
+        return (*ahead, *rest[1:]) if rest and rest[0] == ahead[-1] else ()
+
+    def needs_files(self, known: Zxid) -> bool:
+        """Return whether a learner lacks transactions that are only in the files, and not too many for them."""
+        if not self.serving or not self.log or not ZERO < known < self.oldest_in_memory():
+            return False
+        first = self.oldest_in_memory()
+        return known.epoch != first.epoch or first.counter - known.counter <= FROM_DISK
+
+    def oldest_in_memory(self) -> Zxid:
+        return self.log[0].zxid
+
+    def read_files(self, before: Zxid, known: Zxid) -> Sequence[Txn]:
+        """Return the transactions in the files from `known` on, up to `before`. Raises DamagedError or OSError."""
+        return last_logged(self.application._member.folder, long_of(before), FROM_DISK + 1, long_of(known) - 1)
+
+    def serve(self, *, leading: bool, observing: bool) -> None:
+        """Start to serve clients in this server's new role, after all waiting transactions are applied."""
+        begin = partial(super().serve, leading=leading, observing=observing)
+        if len(self.unapplied) > AT_ONCE:
+            self.application._member.host.hold_through(self._settle_in_parts(), begin)
+        else:
+            begin()
+
+    def settle_soon(self) -> None:
+        self.application._member.host.hold_through(self._settle_in_parts(), lambda: None)
+
+    def _settle_in_parts(self) -> Iterator[None]:
+        """Apply the waiting transactions, a part at each step."""
+        while self.unapplied:
+            part, self.unapplied = self.unapplied[:AT_ONCE], self.unapplied[AT_ONCE:]
+            replay_all(self.application.database, [txn.body for txn in part])
+            yield
+
+    def make_room(self) -> None:
+        """Free a large tree, because the leader has begun to send its own: two would take twice the memory.
+
+        If the leader is lost before its tree is installed, `fast_forward` loads the old one from the disk, as Apache's
+        server does. So the tree is freed only when the disk has all of it, and only if the leader's SNAP is in turn.
+        """
+        member, tree = self.application._member, self.application.database.tree
+        connection = member.process.connection
+
+        def free() -> None:
+            awaits_tree = (member.process.connection, member.process.handshake_step) == (connection, STEP_OF[SNAP])
+            if awaits_tree and member.host.is_idle:
+                self.unapplied, self._discarding = [], asyncio.create_task(discard(tree))
+
+        if len(tree.nodes) > SPARE_NODES or tree.data_size > SPARE_BYTES:
+            member.host.when_written(free)
+
+    def install(self, snapshot: Snapshot) -> None:
+        super().install(snapshot)
+        self.received, self._discarding = snapshot.zxid, None
+
+    def fast_forward(self) -> None:
+        """Process the whole log, and look how far it can be cut now: old snapshots may have been deleted.
+
+        It cannot be cut before a received snapshot, because the log lacks what that snapshot contains.
+        """
+        super().fast_forward()
+        self.base = Snapshot(max(self.received, oldest_state(self.application._member.folder)), None)
+        if self._discarding is not None:
+            self.unapplied, self._discarding = [], None
+            self.application.reload(self.base, self.log, self.last_processed)

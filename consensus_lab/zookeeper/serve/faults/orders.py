@@ -28,9 +28,8 @@ from consensus_lab.net.platforms.processes import input_lines
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting
 from consensus_lab.zookeeper.core.sessions import Session
-from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
 from consensus_lab.zookeeper.serve.faults.reports import LEADING, OPERATIONS, RETURN_WITHIN, LostAnswer, State, Switches
-from consensus_lab.zookeeper.serve.service import WallClock, now
+from consensus_lab.zookeeper.serve.service import Client, ClientPort, WallClock, now
 from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.wire.framing import LENGTH
 from consensus_lab.zookeeper.wire.jute import JuteError

@@ -24,11 +24,11 @@ from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import Id
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.client_port import Client
+    from consensus_lab.zookeeper.serve.service import Client
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
 
-class Refused(Exception):
+class CommandRefused(Exception):
     """Ends a command with this HTTP status, and with an error text if there is one."""
 
     def __init__(self, status: int, error: str | None = None) -> None:
@@ -62,34 +62,34 @@ class AdminServer:
         primary = command.names[0] if command else special or name
         try:
             if command is None and special is None:
-                raise Refused(200, f"Unknown command: {name}")
+                raise CommandRefused(200, f"Unknown command: {name}")
             if not self._server.running and (command is None or command.needs_server):
-                raise Refused(200, NOT_SERVING)
+                raise CommandRefused(200, NOT_SERVING)
             if special is not None:
                 self._authorize(request)
                 return await GUARDED[special](self, request)
             assert command is not None
             if request.method != "GET":
-                raise Refused(405)
+                raise CommandRefused(405)
             return in_json(primary, command.run(self._server, request))
-        except Refused as refused:
+        except CommandRefused as refused:
             return in_json(primary, {}, refused.error, refused.status)
 
     def _authorize(self, request: Request) -> None:
         """Check that the user in the Authorization header has all rights on the root (Commands.handleAuthorization)."""
         header = request.headers.get("authorization")
         if header is None:
-            raise Refused(401, "Auth info is missing for the command")
+            raise CommandRefused(401, "Auth info is missing for the command")
         scheme, _, token = header.partition(" ")
         settings, tree = self._server.service.core.settings, self._server.tree
         provider = settings.providers.get(scheme)
         ids = tuple(provider.authenticate((Id("ip", request.address),), token.encode())) if provider else ()
         if not ids:
-            raise Refused(401, "Not authenticated")
+            raise CommandRefused(401, "Not authenticated")
         root, authority = tree.nodes.get("/"), Authority(settings)
         rights = (1 << bit for bit in range(Perms.ALL.bit_length()))
         if root is None or not all(authority.allows(tree.acls[root.acl], right, ids) for right in rights):
-            raise Refused(403, "Not authorized")
+            raise CommandRefused(403, "Not authorized")
 
     def _limit_rate(self, name: str) -> None:
         """Refuse a second call within admin.rateLimiterIntervalInMS.
@@ -100,21 +100,21 @@ class AdminServer:
         now = time.monotonic()
         if now < self._next_allowed[name]:
             self._server.metrics.counters[f"{name}_rate_limited_count"].add()
-            raise Refused(429)
+            raise CommandRefused(429)
         self._next_allowed[name] = now + self._server.settings.admin_rate_interval / 1_000_000
 
     async def _snapshot(self, request: Request) -> Response:
         if not self._server.settings.admin_snapshot:
-            raise Refused(503)
+            raise CommandRefused(503)
         if not self._server.settings.serialize_last_zxid:
-            raise Refused(500)
+            raise CommandRefused(500)
         self._limit_rate("snapshot")
         try:
             path, zxid = await self._server.take_snapshot()
             data = path.read_bytes()
         except OSError as error:
             self._server.metrics.counters["snapshot_error_count"].add()
-            raise Refused(500) from error
+            raise CommandRefused(500) from error
         headers = {"last_zxid": f"0x{hexadecimal(zxid)}", "snapshot_size": str(len(data))}
         if request.query.get("streaming", "true").lower() != "true":
             return in_json("snapshot", {}, headers=headers)
@@ -122,17 +122,17 @@ class AdminServer:
 
     async def _restore(self, request: Request) -> Response:
         if not self._server.settings.admin_restore:
-            raise Refused(503)
+            raise CommandRefused(503)
         if not self._server.settings.serialize_last_zxid:
-            raise Refused(500)
+            raise CommandRefused(500)
         if request.method != "POST":
-            raise Refused(405)
+            raise CommandRefused(405)
         self._limit_rate("restore")
         try:
             zxid = await self._server.restore(await request.read_body())
         except (SnapshotError, ServeError) as error:
             self._server.metrics.counters["restore_error_count"].add()
-            raise Refused(500, str(error)) from error
+            raise CommandRefused(500, str(error)) from error
         return in_json("restore", {"last_zxid": zxid})
 
 

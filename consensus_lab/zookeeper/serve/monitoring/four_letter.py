@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.serve.monitoring.java_text import date, decimal, he
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.client_port import Client
+    from consensus_lab.zookeeper.serve.service import Client
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
 NOT_SERVING = "This ZooKeeper instance is not currently serving requests"

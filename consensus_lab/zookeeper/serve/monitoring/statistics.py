@@ -28,7 +28,7 @@ from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.storage.data_dir import size_of
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.client_port import Client, ClientPort
+    from consensus_lab.zookeeper.serve.service import Client, ClientPort
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
 DIGEST_EVERY = 128  # zxids

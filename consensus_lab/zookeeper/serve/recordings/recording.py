@@ -45,7 +45,7 @@ from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Missed, Prepared, Proposals, numbers
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
-from consensus_lab.zookeeper.serve.explained import deed
+from consensus_lab.zookeeper.serve.explained import action_of
 from consensus_lab.zookeeper.serve.recordings.znodes import changes_of
 
 MOST = 200_000  # maximum number of events in a recording
@@ -89,7 +89,13 @@ def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:
         case Prepared(txns):
             for txn in txns:
                 header, record, _ = decode_txn(txn.body)
-                yield ["write", txn.session, txn.cxid, deed(record, header.type), [*changes_of(record, header.type)]]
+                yield [
+                    "write",
+                    txn.session,
+                    txn.cxid,
+                    action_of(record, header.type),
+                    [*changes_of(record, header.type)],
+                ]
         case Requests(requests):
             yield from (["ask", asked.session, asked.cxid] for asked in requests if sender == me and is_write(asked))
         case _ if not isinstance(message, UNTOLD):

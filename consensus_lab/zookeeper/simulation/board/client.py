@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.reading import busiest, connection_chip, operation, past, quoted
 from consensus_lab.zookeeper.simulation.cast import SERVER
-from consensus_lab.zookeeper.simulation.client_view import ClientView
+from consensus_lab.zookeeper.simulation.live_client import ClientView
 from consensus_lab.zookeeper.simulation.live_server import TIMEOUT
 from consensus_lab.zookeeper.simulation.messages import Connect, Event, Refused, Reply
 from consensus_lab.zookeeper.simulation.object_state import Moment

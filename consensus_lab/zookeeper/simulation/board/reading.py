@@ -7,7 +7,7 @@ are the only places that know its attributes.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import takewhile
@@ -17,6 +17,7 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Names
+from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.simulation import messages as m
@@ -24,7 +25,9 @@ from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.live_server import LiveServer, ServerView
 from consensus_lab.zookeeper.simulation.messages import (
+    REQUESTS,
     Auth,
+    CloseSession,
     Connect,
     Connected,
     Delete,
@@ -35,7 +38,6 @@ from consensus_lab.zookeeper.simulation.messages import (
     Reply,
 )
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.requests import REQUESTS
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.paths import parent_of
@@ -192,7 +194,7 @@ def waiting_for_disk(world: Any) -> tuple[tuple[Any, ...], list[Any]]:
 
 
 @dataclass
-class Call:
+class ReceivedCall:
     """A request that has reached the server. A read has no record."""
 
     place: int  # of its moment, among those that were given
@@ -210,10 +212,10 @@ class Call:
         return error_of(self.answer, is_multi=isinstance(self.request, Multi))
 
 
-def calls_in(moments: Iterable[Moment]) -> list[Call]:
+def calls_in(moments: Iterable[Moment]) -> list[ReceivedCall]:
     """A connection keeps its order, so each answer belongs to the oldest open request of its client."""
-    calls: list[Call] = []
-    unanswered: dict[Address, list[Call]] = {}
+    calls: list[ReceivedCall] = []
+    unanswered: dict[Address, list[ReceivedCall]] = {}
     for place, moment in enumerate(moments):
         client, word = moment.word
         if word is None or isinstance(word, Connect):
@@ -223,7 +225,7 @@ def calls_in(moments: Iterable[Moment]) -> list[Call]:
         if isinstance(word, (*REQUESTS, Connect)) and not isinstance(word, Auth) and is_heard:
             record = next((each for each in moment.outcome.records if isinstance(each, Logged)), None)
             is_ahead = isinstance(word, Connect) and word.seen > 0 and client not in dict(moment.after.connected)
-            calls.append(Call(place, client, word, record, is_turned_away=is_ahead))
+            calls.append(ReceivedCall(place, client, word, record, is_turned_away=is_ahead))
             unanswered.setdefault(client, []).append(calls[-1])
         for to, message in moment.outcome.sent:
             if isinstance(message, Reply | Refused | Connected) and unanswered.get(to) and not isinstance(word, Auth):
@@ -341,3 +343,28 @@ def reason(error: str) -> str:
         "INVALIDACL": tr("the access control list is not valid"),
     }
     return reasons.get(error, error)
+
+
+# -- failures ----------------------------------------------------------------------------------------------------------
+# Calls that fail or wait inside the client. No message shows them, so a sentence must.
+
+
+def loses_a_call(moment: Moment) -> bool:
+    """Whether a client's connection has ended while a request had no answer."""
+    return bool(moment.before.pending) and moment.after.state is KeeperState.CONNECTING
+
+
+def failures(moments: list[tuple[Address, Moment]]) -> Iterator[str]:
+    """The clauses for what these clients have been through in one round."""
+    if who := in_order(name for name, moment in moments if loses_a_call(moment)):
+        said = "{who} {who:gets|get} ConnectionLoss, and cannot tell whether {who:the|each} request was carried out"
+        yield tr(said, who=who)
+    for name, moment in moments:
+        state, is_command = moment.after.state, isinstance(moment.word, REQUESTS)
+        if state in ENDED and isinstance(moment.word, CloseSession):
+            yield tr("{who} sends nothing, because it no longer uses its session", who=name)
+        elif state in ENDED and (is_command or moment.before.outgoing):
+            error = ENDED[state].__name__.removesuffix("Error")
+            yield tr("the call of {who} fails with {error}, and is never sent", who=name, error=error)
+        elif is_command and state is KeeperState.CONNECTING:
+            yield tr("the call waits until {who} is connected", who=name)

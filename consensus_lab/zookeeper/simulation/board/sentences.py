@@ -11,13 +11,13 @@ from consensus_lab.presentation.facts import RESULT, USUAL, Fact, Wording, fact,
 from consensus_lab.presentation.picture import QUIET, Event, Names
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
-from consensus_lab.zookeeper.simulation.board.failures import failures
 from consensus_lab.zookeeper.simulation.board.reading import (
     RECENT,
-    Call,
+    ReceivedCall,
     calls_in,
     client_names,
     closed_sessions,
+    failures,
     has_left_election,
     hears_server,
     held_by,
@@ -35,8 +35,8 @@ from consensus_lab.zookeeper.simulation.board.reading import (
 )
 from consensus_lab.zookeeper.simulation.board.watches import NAMES
 from consensus_lab.zookeeper.simulation.cast import SERVER, STORE
+from consensus_lab.zookeeper.simulation.messages import REQUESTS, Read
 from consensus_lab.zookeeper.simulation.object_state import Moment
-from consensus_lab.zookeeper.simulation.requests import REQUESTS, Read
 from consensus_lab.zookeeper.wire.paths import parent_of
 
 Held = Callable[[View, Address], tuple[str, ...]]
@@ -151,7 +151,7 @@ def _of_store(event: Event) -> Iterator[str]:
             yield did if is_taken else tr("{did}, and the store refuses it", did=did)
 
 
-def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
+def _of_requests(event: Event, calls: list[ReceivedCall], first: int) -> Iterator[str]:
     """Requests that the server has carried out, those that wait in it, and those that have not reached it yet."""
     answered = [call for call in calls if call.answered_at >= first]
     earlier = (call for call in answered if call.place < first and not isinstance(call.request, m.Connect))
@@ -165,7 +165,7 @@ def _of_requests(event: Event, calls: list[Call], first: int) -> Iterator[str]:
             "the server lets {who} keep the old {who:session|sessions}, but its {who:answer|answers} cannot arrive now",
             who=who,
         )
-    yield from deeds([call for call in answered if call.client not in absent and call not in unheard])
+    yield from outcomes([call for call in answered if call.client not in absent and call not in unheard])
     running = {call.client for call in answered if call not in unheard and is_running(event.after, call.client)}
     if who := in_order(name for name in running if not hears_server(event.after, name)):
         yield tr("the {who:answer|answers} for {who} cannot arrive now", who=who)
@@ -355,9 +355,9 @@ LONGEST = 40
 """The letters that several paths in one clause may have together."""
 
 
-def deeds(calls: list[Call]) -> Iterator[str]:
+def outcomes(calls: list[ReceivedCall]) -> Iterator[str]:
     """One clause for each kind of request and result, in the order of the first of each."""
-    groups: dict[Any, list[Call]] = {}
+    groups: dict[Any, list[ReceivedCall]] = {}
     for call in calls:
         request = call.request
         kind = (
@@ -378,14 +378,14 @@ def deeds(calls: list[Call]) -> Iterator[str]:
             yield _done(who, group)
 
 
-def _why(call: Call) -> str:
+def _why(call: ReceivedCall) -> str:
     if call.error == "NOAUTH" and isinstance(call.request, m.Create | m.Delete):
         return tr("the access rights of the parent node forbid it")
     is_orphan = call.error == "NONODE" and isinstance(call.request, m.Create)
     return tr("the parent node does not exist") if is_orphan else reason(call.error)
 
 
-def _equal(group: list[Call]) -> list[list[Call]]:
+def _equal(group: list[ReceivedCall]) -> list[list[ReceivedCall]]:
     """Clients share a clause only if they have done the same to the same nodes, or each to one node of its own."""
     clients = {call.client: [each for each in group if each.client == call.client] for call in group}
     request, paths = group[0].request, [getattr(call.request, "path", "") for call in group]
@@ -394,14 +394,14 @@ def _equal(group: list[Call]) -> list[list[Call]]:
         return [group]
     if one_each and isinstance(request, m.Exists) and request.watch and len(set(paths)) == len(paths):
         return [group]
-    parts: dict[object, list[Call]] = {}
+    parts: dict[object, list[ReceivedCall]] = {}
     for own in clients.values():
         is_general = isinstance(request, m.Connect | m.Multi) or (own[0].error and not isinstance(request, Read))
         parts.setdefault(is_general or repr([call.request for call in own]), []).extend(own)
     return list(parts.values())
 
 
-def _connected(who: Names, call: Call) -> str:
+def _connected(who: Names, call: ReceivedCall) -> str:
     if not call.answer.session:
         return tr("{who} {who:connects|connect} again, but {who:the session has|their sessions have} expired", who=who)
     if call.request.session:
@@ -409,7 +409,7 @@ def _connected(who: Names, call: Call) -> str:
     return tr("ZooKeeper opens a session for {who}", who=who)
 
 
-def _paths(group: list[Call]) -> str:
+def _paths(group: list[ReceivedCall]) -> str:
     """The paths of the nodes. If they are too long: their number, and their parent if they have the same."""
     paths = {call.answer.value if isinstance(call.request, m.Create) else call.request.path for call in group}
     parents = {parent_of(path) for path in paths}
@@ -420,7 +420,7 @@ def _paths(group: list[Call]) -> str:
     return tr("{count} nodes", count=len(paths))
 
 
-def _read(who: Names, group: list[Call]) -> str:
+def _read(who: Names, group: list[ReceivedCall]) -> str:
     request, path = group[0].request, _paths(group)
     if group[0].error:
         if request.watch and isinstance(request, m.Exists):
@@ -444,7 +444,7 @@ def _read(who: Names, group: list[Call]) -> str:
     return tr("{did} and sets a watch" if len(who) == 1 else "{did} and set a watch", did=did)
 
 
-def _done(who: Names, group: list[Call]) -> str:
+def _done(who: Names, group: list[ReceivedCall]) -> str:
     request = group[0].request
     match request:
         case m.Create() if 1 < len(who) == len(group) and len({parent_of(call.request.path) for call in group}) == 1:
@@ -469,7 +469,7 @@ def _done(who: Names, group: list[Call]) -> str:
     return tr("; ").join(dict.fromkeys(map(_granted, group)))
 
 
-def _granted(call: Call) -> str:
+def _granted(call: ReceivedCall) -> str:
     who, path = call.client, call.request.path
     if isinstance(call.request, m.GetAcl):
         return tr("{who} reads the access rights of {path}: {acl}", who=who, path=path, acl=call.answer.value[0])
@@ -480,7 +480,7 @@ def _granted(call: Call) -> str:
     return tr("{who} sets a persistent watch on {path}", who=who, path=path)
 
 
-def _transaction(who: Names, group: list[Call]) -> str:
+def _transaction(who: Names, group: list[ReceivedCall]) -> str:
     writes = group[0].request.writes
     if len(group) > 1:
         return tr("ZooKeeper carries out {count} transactions for {who}", count=len(group), who=who)

@@ -10,7 +10,6 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree, Watch, not_on_disk, unwritten
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.simulation.board.failures import loses_a_call
 from consensus_lab.zookeeper.simulation.board.reading import (
     client_names,
     closed_sessions,
@@ -23,6 +22,7 @@ from consensus_lab.zookeeper.simulation.board.reading import (
     is_election,
     is_running,
     is_stale,
+    loses_a_call,
     past,
     past_without_pings,
     quoted,

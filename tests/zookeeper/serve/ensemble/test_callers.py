@@ -14,7 +14,7 @@ import pytest
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import Zxid
 from consensus_lab.zookeeper.quorum.notifications import GREETING
-from consensus_lab.zookeeper.serve.ensemble import bus, network, quorum_port
+from consensus_lab.zookeeper.serve.ensemble import bus, network
 from consensus_lab.zookeeper.serve.ensemble.network import Callers
 from consensus_lab.zookeeper.serve.log import Complaints
 from tests.ports import free_ports
@@ -149,7 +149,7 @@ def test_a_first_packet_must_be_small(tmp_path: Path, caplog: pytest.LogCaptureF
 def test_a_leader_takes_only_so_many_learners_that_it_does_not_know(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(quorum_port, "MOST_GUESTS", 2)
+    monkeypatch.setattr(bus, "MOST_GUESTS", 2)
 
     async def story() -> None:
         async with port_of(tmp_path, "quorum") as (ensemble, port, _):

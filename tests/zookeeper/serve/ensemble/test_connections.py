@@ -18,10 +18,10 @@ from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.messages import StillComing
 from consensus_lab.zookeeper.quorum.packets import encode_packet, packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
+from consensus_lab.zookeeper.serve.ensemble import bus as quorum_port
+from consensus_lab.zookeeper.serve.ensemble import member
+from consensus_lab.zookeeper.serve.ensemble.bus import Connection, QuorumBus
 from consensus_lab.zookeeper.serve.ensemble.files import load_as_of
-from consensus_lab.zookeeper.serve.ensemble.quorum_port import Connection
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import lead, lead_until_it_serves, playing
 from tests.zookeeper.serve.ensemble.test_scripted_peers import creation, last_of
@@ -143,7 +143,7 @@ def test_a_follower_that_reads_its_tree_for_long_does_not_take_its_leader_for_si
             while last_of(await line.hear(m.ACK, Acks)) != Zxid(1, 2):
                 pass
             line.close()
-            monkeypatch.setattr(live_history, "load_as_of", load)
+            monkeypatch.setattr(member, "load_as_of", load)
             line = await learners.get()
             await lead(line, 2, m.TRUNC(Zxid(1, 1)))
             line.say(m.PING(Zxid(2, 0)))

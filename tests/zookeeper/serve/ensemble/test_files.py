@@ -35,7 +35,7 @@ from consensus_lab.zookeeper.serve.ensemble.files import (
     refuse_gap,
     unbroken_since,
 )
-from consensus_lab.zookeeper.serve.ensemble.live_history import LiveHistory
+from consensus_lab.zookeeper.serve.ensemble.member import LiveHistory
 from consensus_lab.zookeeper.serve.ensemble.snapshots import Received, body_of
 from consensus_lab.zookeeper.serve.errors import DamagedError, DiskError
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir

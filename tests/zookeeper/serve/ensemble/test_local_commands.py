@@ -5,8 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
-from consensus_lab.zookeeper.serve.server_process import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 
 
 def prepared(folder: Path, size: int, output: list[str]) -> LocalEnsemble:

@@ -23,9 +23,10 @@ from consensus_lab.zookeeper.core.txns import encode_txn
 from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Proposals, txn_of
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import files, host, live_history, quorum_port
+from consensus_lab.zookeeper.serve.ensemble import bus, files, host
+from consensus_lab.zookeeper.serve.ensemble import member as live_history
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, unbroken_since
-from consensus_lab.zookeeper.serve.ensemble.live_history import LiveHistory
+from consensus_lab.zookeeper.serve.ensemble.member import LiveHistory
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from consensus_lab.zookeeper.serve.storage import snapshot_file
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
@@ -69,7 +70,7 @@ def small_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each limit is a few writes."""
     monkeypatch.setattr(files, "MOST_BYTES", 10 * SIZE)
     monkeypatch.setattr(live_history, "MOST_RECENT", 6 * SIZE)
-    monkeypatch.setattr(quorum_port, "MOST_UNWRITTEN", 5 * SIZE)
+    monkeypatch.setattr(bus, "MOST_UNWRITTEN", 5 * SIZE)
     monkeypatch.setattr(snapshot_file, "PIECE", 2 * SIZE)
 
 
@@ -338,16 +339,16 @@ def test_what_a_learner_does_not_read_waits_in_a_file_and_arrives_in_order(
             assert tuple(told) == txns
 
     txns = writes(1, 600)  # more than the kernel's buffers take
-    monkeypatch.setattr(quorum_port, "MOST_UNSENT", 5 * SIZE)
-    monkeypatch.setattr(quorum_port, "IN_MEMORY", 5 * SIZE)
+    monkeypatch.setattr(bus, "MOST_UNSENT", 5 * SIZE)
+    monkeypatch.setattr(bus, "IN_MEMORY", 5 * SIZE)
     asyncio.run(story())
 
 
 def test_what_waits_for_a_learner_never_fills_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow observer that answers its pings is never dropped, and the leader's log needs that disk, too."""
-    monkeypatch.setattr(quorum_port, "IN_MEMORY", 2 * SIZE)
+    monkeypatch.setattr(bus, "IN_MEMORY", 2 * SIZE)
     monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=10 * SIZE))
-    with closing(quorum_port.Backlog(tmp_path)) as waiting:
+    with closing(bus.Backlog(tmp_path)) as waiting:
         waiting.add([bytes(SIZE)] * 9)
         with pytest.raises(OSError, match="reads too slowly"):
             waiting.add([bytes(SIZE)] * 2)

@@ -24,7 +24,7 @@ from consensus_lab.zookeeper.quorum.notifications import (
     notification_length,
 )
 from consensus_lab.zookeeper.quorum.packets import packet
-from consensus_lab.zookeeper.serve.ensemble import live_history, member
+from consensus_lab.zookeeper.serve.ensemble import member
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.wire.jute import encode
@@ -142,7 +142,7 @@ def test_a_leader_serves_clients_while_it_reads_its_log_for_a_learner(
             ensemble.stop_at_end(asyncio.create_task(follower.log()))
             for number in range(10):
                 assert await ensemble.create(f"/{number}") == 0
-            monkeypatch.setattr(live_history, "last_logged", read)
+            monkeypatch.setattr(member, "last_logged", read)
             late = await ensemble.call()
             late.say(m.FOLLOWERINFO(Zxid(1, 0), 2, 0))
             await late.hear(m.LEADERINFO)

@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.quorum.notifications import long_of
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import snapshots
-from consensus_lab.zookeeper.serve.ensemble.quorum_port import LAST_EPOCH, MOST_UNSENT, Connection
+from consensus_lab.zookeeper.serve.ensemble.bus import LAST_EPOCH, MOST_UNSENT, Connection
 from consensus_lab.zookeeper.serve.ensemble.snapshots import PIECE, SMALL, Received, Sent, temporary
 from consensus_lab.zookeeper.serve.storage.data_dir import UNFINISHED, DataDir
 from tests.patience import PATIENCE

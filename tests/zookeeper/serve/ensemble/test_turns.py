@@ -18,8 +18,9 @@ from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import live_history, quorum_port
-from consensus_lab.zookeeper.serve.ensemble.quorum_port import AT_ONCE, in_pieces
+from consensus_lab.zookeeper.serve.ensemble import bus
+from consensus_lab.zookeeper.serve.ensemble import member as live_history
+from consensus_lab.zookeeper.serve.ensemble.bus import AT_ONCE, in_pieces
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import lead, lead_until_it_serves, playing
 from tests.zookeeper.serve.ensemble.test_files import leader, txn
@@ -83,8 +84,8 @@ def test_a_follower_applies_what_it_lacked_in_parts(tmp_path: Path, monkeypatch:
         async with playing(tmp_path, 1) as ensemble:
             learners = await ensemble.elect(3)
             line = await learners.get()
-            missed = quorum_port.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
-            await lead(line, 2, quorum_port.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
+            missed = bus.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
+            await lead(line, 2, bus.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
             line.say(m.PING(Zxid(2, 0)))
             await line.hear(m.PING)  # the process handles it when all is applied
             assert f"/{MANY}" in ensemble.member.database.tree.nodes
@@ -110,13 +111,13 @@ def test_a_follower_reads_what_it_lacked_in_parts(tmp_path: Path, monkeypatch: p
 
         async with playing(tmp_path, 1) as ensemble:
             learners = await ensemble.elect(3)
-            missed = quorum_port.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
+            missed = bus.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
             monkeypatch.setattr(PacketReader, "feed", read)
-            await lead(await learners.get(), 2, quorum_port.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
+            await lead(await learners.get(), 2, bus.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
             monkeypatch.undo()
             assert ensemble.member.process.history.last_logged == Zxid(1, MANY)
         turns.stop()
-        assert max(size for _, size in parts) <= quorum_port.MOST_READ < len(missed)
+        assert max(size for _, size in parts) <= bus.MOST_READ < len(missed)
 
     asyncio.run(story())
 
@@ -130,8 +131,8 @@ def test_proposals_that_come_meanwhile_are_logged_in_their_order(tmp_path: Path)
         async with playing(tmp_path, 1) as ensemble:
             learners = await ensemble.elect(3)
             line = await learners.get()
-            missed = quorum_port.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
-            await lead_until_it_serves(line, 2, quorum_port.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
+            missed = bus.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
+            await lead_until_it_serves(line, 2, bus.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
             for txn in new:  # some come while the process waits, and the last of these in the turn in which it goes on
                 line.say(m.PROPOSAL(txn))
                 await asyncio.sleep(0)

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 
 from consensus_lab.zookeeper.serve.faults.control import Control, FaultError
 from consensus_lab.zookeeper.serve.layout import Layout
-from consensus_lab.zookeeper.serve.server_process import ServerProcess
+from consensus_lab.zookeeper.serve.local_ensemble import ServerProcess
 from tests.patience import PATIENCE
 
 SETTINGS = """
