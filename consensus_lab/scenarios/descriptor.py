@@ -6,6 +6,7 @@ Parameters of a cast are written as on the command line: ``servers=5, reads=leas
 """
 
 import importlib
+import re
 import tomllib
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -23,6 +24,8 @@ from consensus_lab.scenarios.user_modules import load_module
 
 FILE = "protocol.toml"
 PACKAGE = Path(__file__).parents[1]
+PARTS = {"VALUE": "(.+)", "WORD": r"(\S+)", "NUMBER": "(-?[0-9]{1,9})"}
+"""The placeholders in the patterns of `typed`."""
 Texts = tuple[str, ...]
 Bound = Mapping[str, int | str]
 """Arguments of `check.explore`, such as ``{ crashes = 1, timeouts = 1 }``."""
@@ -105,7 +108,7 @@ class Protocol:
     when: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)  # other values for casts with "word=value"
 
     folder: Path | None = None  # not a key: where the file is; None for a protocol that has none
-    package: str = ""  # not a key: the folder as a module; empty for a user's file
+    package: str = ""  # not a key: the module that holds its code; empty for a user's file
 
     def story(self, name: str) -> str:
         """The whole name of a story that the descriptor mentions."""
@@ -160,7 +163,11 @@ def descriptor(name: str) -> Protocol:
     file = place and file_of(place)
     if not file:
         return Protocol(name)
-    return _beside(Path(file), name, place if Path(file).stem == "__init__" else place.rpartition(".")[0])
+    is_package = Path(file).stem == "__init__"
+    found = _beside(Path(file), name, place if is_package else place.rpartition(".")[0])
+    if is_package and not found.folder and Path(file).with_name(FILE).is_file():
+        raise BadInput(f"{Path(file).with_name(FILE)}: its name must be {name!r}, as that of the entry point")
+    return found if found.folder else replace(found, package=place)
 
 
 def descriptor_of(cast: Cast) -> Protocol:
@@ -174,7 +181,7 @@ def _beside(module: Path, name: str, package: str) -> Protocol:
     """Several protocols may share a folder, so the file counts only for the one that it names."""
     file = module.with_name(FILE)
     found = read(file, package, file.stat().st_mtime_ns) if file.is_file() else None
-    return found if found and found.name == name else Protocol(name, package=package)
+    return found if found and found.name == name else Protocol(name)
 
 
 # -- reading ----------------------------------------------------------------------------------------------------------
@@ -186,9 +193,29 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     try:
         found: Protocol = _checked(Protocol, tomllib.loads(read_text(file)), "")
         when = {words: _values(Protocol, table, f"when.{words}.") for words, table in found.when.items()}
+        for table in (found.typed, *(each.get("typed") for each in when.values())):
+            for pattern, message in (table or {}).values():
+                _refuse_misfit(pattern, message)
     except ValueError as error:
         raise BadInput(f"{file}: {error}") from None
     return replace(found, when=when, folder=file.parent, package=package)
+
+
+def expression(pattern: str) -> str:
+    """The regular expression for a pattern of `typed`."""
+    return re.sub("|".join(PARTS), lambda part: PARTS[part[0]], pattern)
+
+
+def _refuse_misfit(pattern: str, message: str) -> None:
+    parts = re.findall("|".join(PARTS), pattern)
+    try:
+        if re.compile(expression(pattern)).groups != len(parts):
+            raise ValueError(f"{pattern!r} must have one group for each VALUE, WORD and NUMBER: write others (?:so)")
+        message.format(*parts, session=1, cxid=1, number=1)
+    except re.error:
+        raise ValueError(f"{pattern!r} is no regular expression") from None
+    except LookupError:
+        raise ValueError(f"{message!r} has a placeholder that its pattern does not fill") from None
 
 
 def _values(kind: Any, table: Mapping[str, Any], path: str) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.kernel.short_forms import means
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import NO_REQUESTS, scenario_files, settings_of
+from consensus_lab.scenarios.catalogue import NO_REQUESTS, settings_of
 from consensus_lab.scenarios.descriptor import descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
@@ -80,7 +80,9 @@ def note_on_defaults(performance: Performance) -> str:
     """For a user's text scenario whose `run` has submitted requests that no line of it names. Else empty."""
     scenario = performance.scenario
     script, cast = getattr(scenario.script, "__self__", None), scenario.cast
-    if not isinstance(script, TextScript) or scenario.path is None or scenario.path in scenario_files().values():
+    if not isinstance(script, TextScript) or scenario.path is None:
+        return ""
+    if scenario.path.parent.parent == descriptor_of(cast).folder:
         return ""
     made = [step.choice for step in performance.trace if isinstance(step.choice, Submit)]
     unasked = [each for each in made if (each.to, each.request) in cast.requests]

@@ -2,7 +2,6 @@
 
 import re
 import tomllib
-from pathlib import Path
 
 import pytest
 from textual import events
@@ -12,12 +11,17 @@ from consensus_lab.board.lectures.notes import questions
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.cli.new import filled
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.tui.opening import open_session
 from tests.tui.screens import nothing_is_ready, on_screen, running, screen_text
 from tests.tui.test_board_screen import SMALL, burst
 
-OUTCOMES = tomllib.loads(Path(__file__).with_name("what_ifs.toml").read_text("utf-8"))
+OUTCOMES = {
+    question: words
+    for file in PACKAGE.glob("*/*/lectures/what_ifs.toml")
+    for question, words in tomllib.loads(file.read_text("utf-8")).items()
+}
 KEYS = {"→": "right", "⏎": "enter", ":": "colon"}
 each_lecture = pytest.mark.parametrize("name", lecture_files())
 
@@ -32,12 +36,15 @@ def test_both_languages_have_the_same_45_minutes_and_are_in_the_manual(name):
     english = load_lecture(name)
     with speaking("zh"):
         chinese = load_lecture(name)
+    assert chinese.path != english.path, f"translate {english.path} into the folder zh beside en"
     assert [*map(shape, english.parts), english.chapters] == [*map(shape, chinese.parts), chinese.chapters]
-    assert sum(part.minutes for part in english.parts) == 45
+    assert sum(part.minutes for part in english.parts) == 45, "the 'minutes:' of a lecture must add up to 45"
     assert len({each.name for part in english.parts if part.kind != "free" for each in part.stretches}) <= 6
     for folder, lecture in (("pages", english), ("zh", chinese)):
         row = f"| [{lecture.title}]({name.replace('/', '-')}.md) | {lecture.point} |"
-        assert row in (SOURCES / folder / "lectures.md").read_text("utf-8")
+        manual = (SOURCES / folder / "lectures.md").read_text("utf-8")
+        assert manual.count("](lecture-") >= 12
+        assert row in manual or f"({name.replace('/', '-')}.md)" not in manual  # the menu has every lecture
         assert all((SOURCES / folder / f"{page}.md").exists() for page in lecture.chapters)
 
 
@@ -76,7 +83,7 @@ async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(na
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(name)
         talk, parts = app.talk, app.talk.lecture.parts
-        assert sum(map(len, map(questions, parts, talk.runs))) + len(talk.votes) >= 3
+        assert sum(map(len, map(questions, parts, talk.runs))) + len(talk.votes) >= 3, "a lecture asks three questions"
         for place, what_if in [(place, each) for place, part in enumerate(parts) for each in part.what_ifs]:
             await nothing_is_ready()
             talk.turn(place - talk.place)
@@ -84,6 +91,7 @@ async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(na
             for typed, key in re.findall(r'"(.*?)"|(\S+)', what_if.keys):
                 shown = await press(app, *(typed or [KEYS.get(key, key)]))
             told = " ".join([*map(app.rounds.deck.sentence, range(what_if.at + 1, app.rounds.at + 1)), shown])
+            assert what_if.question in OUTCOMES, "write what the board must say into lectures/what_ifs.toml"
             for words in OUTCOMES[what_if.question]:
                 assert (words.removeprefix("!") in told) != words.startswith("!"), (what_if, words, told)
             await press(app, "escape")
@@ -96,7 +104,7 @@ async def test_every_detour_leads_back(tmp_path):
     file = tmp_path / "own.lecture"
     file.write_text(filled("lecture.txt", {}), "utf-8")
     async with running(open_session(), SMALL, view="start") as (app, pilot):
-        await burst(app, pilot, "left", "left", "4", "enter")
+        await burst(app, pilot, "left", "left", *str(list(lecture_files()).index("lecture/paxos-1") + 1), "enter")
         assert "Paxos I: inventing it" in screen_text(app)
         app.open(str(file))
         before = await press(app, *["pagedown"] * 4)

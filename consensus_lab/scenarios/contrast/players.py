@@ -6,12 +6,14 @@ At the end of a run the nodes of every protocol know the same: that the request 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Cost
 from consensus_lab.scenarios.costs import afresh, settled
-from consensus_lab.scenarios.descriptor import descriptors
+from consensus_lab.scenarios.descriptor import built_in, descriptors
+from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import World
 
@@ -55,5 +57,9 @@ class Player:
 
 
 def players() -> list[Player]:
-    """Those that the descriptors name, in the order of the course. Raises BadInput."""
-    return [each.code(each.player) for each in descriptors() if each.player]
+    """Those that the descriptors name, in their order. An installed one that is wrong is refused only by its name."""
+    found = []
+    for each in (each for each in descriptors() if each.player):
+        with suppress(*() if each.name in built_in() else (BadInput,)):
+            found.append(each.code(each.player))
+    return found

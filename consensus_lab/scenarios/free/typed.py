@@ -15,7 +15,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import plain
 from consensus_lab.scenarios.catalogue import words_of
-from consensus_lab.scenarios.descriptor import descriptor_of
+from consensus_lab.scenarios.descriptor import PARTS, descriptor_of, expression
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.reading import BadChoice, read_choice
@@ -23,8 +23,6 @@ from consensus_lab.sim.reading import BadChoice, read_choice
 LONGEST = 200
 LONGEST_VALUE = 16
 """Characters of a line, and of a value, which must fit into a box of the picture."""
-PARTS = {"VALUE": "(.+)", "WORD": r"(\S+)", "NUMBER": "(-?[0-9]{1,9})"}
-"""The placeholders in the patterns of a descriptor's `typed`."""
 MESSAGE = re.compile(r"[A-Z]\w*\(.*")
 
 
@@ -88,8 +86,8 @@ def _written_out(text: str, node: Address, world: World, steps: Sequence[WorldSt
     made += [request for _, request in world.requests]
     cxid = 1 + max((getattr(request, "cxid", 0) for request in made), default=0)
     for pattern, message in _forms(cast).values():
-        if found := re.fullmatch(re.sub("[A-Z]+", lambda part: PARTS[part[0]], pattern), text, re.IGNORECASE):
-            parts = zip(re.findall("[A-Z]+", pattern), found.groups(), strict=True)
+        if found := re.fullmatch(expression(pattern), text, re.IGNORECASE):
+            parts = zip(re.findall("|".join(PARTS), pattern), found.groups(), strict=True)
             values = [int(part) if kind == "NUMBER" else render(_short(part)) for kind, part in parts]
             return message.format(*values, session=cast.addresses.index(node) + 1, cxid=cxid, number=len(made) + 1)
     if text and not _forms(cast) and examples(cast) and (like := _with_value(cast.requests[0][1], text)):

@@ -1,13 +1,15 @@
 """For each claim of each protocol, a small cast that breaks it."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Cast
 from consensus_lab.mutants import bank
 from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.descriptor import built_in
 from tests.check.verdicts import broken, broken_examples
+from tests.protocols.guide import taught
 from tests.protocols.replicated_log import small_logs
 
 
@@ -42,12 +44,19 @@ def refuting(
     return [Refuter(name, claim, parameters, bound) for claim in claims.split()]
 
 
+def in_folders() -> Iterator[Refuter]:
+    """Those that protocols have as `REFUTERS` in their module `teaching`."""
+    for name in built_in():
+        yield from (Refuter(name, claim, given, None) for claim, given in taught(name, "REFUTERS", {}).items())
+
+
 CALM = {"timeouts": 0}
 TWO, THREE = "two-phase-commit", "three-phase-commit"
 CALLS = {"calls": 2, "wishes": ("red", "get", "add", "blue")}
 LOG, SMALL = "replicated-log", {"servers": 2, "clients": 1}
 COMMIT = "atomic-commit"
 REFUTERS = [
+    *in_folders(),
     *refuting("ping", "SUCCESS", bound=CALM, server=broken.BooksNothing),
     *refuting("ping", "FAILURE", "FailsOnSilence", {}),
     *refuting("ping", "ONCE", "BooksTwice", {"duplicates": 1}),

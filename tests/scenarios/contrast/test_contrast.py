@@ -13,17 +13,20 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 
 NAMES = [player.name for player in PLAYERS]
+OF_THE_CHAPTER = ("two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "zab")
+"""The protocols of which the chapter says who blocks. A further one only has to play every script."""
 
 
 @cache
 def results(script: str) -> dict[str, Result]:
-    return {result.player.name: result for result in rows(load_contrast(script))}
+    found = {result.player.name: result for result in rows(load_contrast(script))}
+    return {name: found[name] for name in OF_THE_CHAPTER}
 
 
 @pytest.mark.parametrize("player", PLAYERS, ids=NAMES)
 def test_a_run_without_faults_costs_what_the_textbook_says(player: Player):
     result = perform(load_contrast("nothing-fails"), player)
-    assert result.cost == player.formula, player.source
+    assert result.cost == player.formula, f"give the Player its formula: {player.source}"
     assert set(result.decided) == set(player.cast.addresses)
 
 
@@ -38,7 +41,7 @@ def test_only_two_phase_commit_blocks_when_a_leader_that_has_decided_crashes(scr
 
 @pytest.mark.long
 def test_a_node_without_its_coordinator_blocks_only_in_two_phase_commit():
-    assert [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked] == [NAMES[0]]
+    assert [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked] == [OF_THE_CHAPTER[0]]
 
 
 @pytest.mark.long
@@ -86,7 +89,7 @@ def test_a_script_that_cannot_be_played_is_refused_with_its_line(text: str, sent
     path = tmp_path / "mine.txt"
     path.write_text(text)
     with pytest.raises(BadInput, match=r"mine\.txt") as refused:
-        list(rows(load_contrast(str(path))))
+        [perform(load_contrast(str(path)), player) for player in PLAYERS if player.name in OF_THE_CHAPTER]
     assert sentence in str(refused.value)
 
 

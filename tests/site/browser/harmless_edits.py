@@ -4,6 +4,9 @@ An oracle knows only the claims, and a chapter promises more. So any other green
 has been read beside its chapter and is listed here. The list is model-labelled.
 """
 
+from consensus_lab.scenarios.catalogue import protocols
+from tests.protocols.guide import taught
+
 COSTS_A_WRITE = "It forces a version that is not newer, and `restore` keeps the newest."
 ONLY_WORDS = "It changes the words that the board shows for a refusal, which no node reads."
 THE_FIX = "It repairs the figure: the inherited rule still refuses a lower ballot."
@@ -38,3 +41,4 @@ HARMLESS = {
         "AcceptOnlyAbove.accept: `accept.ballot > self.promised` with GtE": THE_FIX,
     },
 }
+HARMLESS |= {name: own for name in protocols() if (own := taught(name, "HARMLESS_EDITS", {}))}

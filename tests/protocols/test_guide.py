@@ -1,0 +1,211 @@
+"""A package made of the guide's own files gets all that a protocol of the course has."""
+
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+from io import BytesIO
+
+import pytest
+from click.testing import CliRunner
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.board.lectures import lecture_files
+from consensus_lab.cli import main
+from consensus_lab.installation import offered
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.chapters import chapters
+from consensus_lab.scenarios.free.boards import anew, free_board, variants
+from consensus_lab.scenarios.free.experiments import carry_out, typed
+from consensus_lab.scenarios.further_requests import requests_for
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.site import laboratory
+from consensus_lab.site.figures import playground
+from consensus_lab.tui.board.start import Contents
+from consensus_lab.tui.comparison import beside, partners
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.screens.catalogue import catalogue, title_of
+from tests.protocols import guide
+from tests.released.test_public_api import private_imports
+
+pytestmark = pytest.mark.long
+
+NAME, STORY = "primary-backup", "primary-backup/primary-crashes"
+
+
+@pytest.fixture(scope="module")
+def target(tmp_path_factory):
+    """The folder into which pip has installed the package."""
+    source, folder = tmp_path_factory.mktemp("source"), tmp_path_factory.mktemp("target")
+    guide.write(source)
+    options = ["--quiet", "--no-deps", "--no-index", "--no-build-isolation", "--target", str(folder)]
+    subprocess.run([sys.executable, "-m", "pip", "install", *options, str(source)], check=True, timeout=120)
+    return folder
+
+
+@pytest.fixture
+def installed(target, tmp_path, monkeypatch):
+    folder = shutil.copytree(target, tmp_path / "site-packages")
+    monkeypatch.syspath_prepend(folder)
+    monkeypatch.chdir(tmp_path)
+    offered.cache_clear()
+    yield folder / "primary_backup"
+    offered.cache_clear()
+    for name in [name for name in sys.modules if name.startswith("primary_backup")]:
+        del sys.modules[name]
+
+
+def invoke(line, code=0):
+    done = CliRunner().invoke(main, line.split(), catch_exceptions=False)
+    assert done.exit_code == code, done.output
+    return done.output
+
+
+def test_it_imports_only_public_names():
+    assert len(guide.FILES) > 10
+    assert list(private_imports(guide.GUIDE)) == []
+
+
+def test_every_command_of_the_guide_succeeds_with_it(installed, tmp_path):
+    printed = {line.split()[0]: invoke(line) for line in guide.COMMANDS}
+    assert STORY in printed["scenarios"]
+    assert "Now red is on every disk." in printed["run"]
+    assert "proved" in printed["check"]
+    assert "FINISHED" in printed["fuzz"]
+    assert " ".join(printed["contrast"].splitlines()[-1].split()) == "primary-backup primary, b1, b2 – – – 6 3 3"
+    assert "Which backups have the value now?" in (tmp_path / "problems" / "sheets" / "sheet.md").read_text("utf-8")
+    assert "Free board: Primary and backups" in printed["play"]
+
+
+def test_it_is_on_the_start_page_in_its_place_before_it_is_imported(installed):
+    assert list(chapters())[:3] == ["Why distribution is hard", "Primary and backups", "Two-phase commit"]
+    assert {STORY, NAME, "lecture/primary-backup"} <= {*Contents().stories}
+    assert "primary_backup" not in sys.modules
+    assert catalogue("").matches("passive")[0][1] == STORY
+    assert f'<option value="{NAME}">Primary and backups' in playground("ping")
+
+
+def test_it_speaks_chinese_where_its_catalogue_does(installed):
+    with speaking("zh"):
+        assert title_of(STORY) == "主节点还没收齐确认就崩溃了"
+        assert lecture_files()["lecture/primary-backup"].parent.name == "en"
+
+
+def has_its_free_board(target):
+    board = free_board(target, nodes=3)
+    assert (board.title, len(board.cast.addresses)) == ("Primary and backups", 4)
+    assert variants(board.cast) == ["replicas=1", "replicas=2"]
+    start = board.perform().start
+    *_, steps = carry_out(typed("write pizza", "primary", start, []), start, [])
+    assert str(steps[0].choice) == "submit primary Write(pizza)"
+    assert not steps[0].world.requests
+    assert list(map(str, requests_for(start, [], [], board.words))) == ["submit primary Write(green)"]
+
+
+def test_it_has_a_free_board_that_takes_typed_requests(installed):
+    has_its_free_board(NAME)
+    assert anew(load_scenario(STORY).cast).cast.requests
+
+
+def test_its_story_has_its_board_and_can_be_seen_beside_another_protocol(installed):
+    deck = deck_of(load_scenario(STORY).perform())
+    assert {chip.text for chip in deck.slide(deck.last).scene.board.body.cells.values()} == {"red"}
+    session = open_session(STORY)
+    comparison = beside(session, dict(partners(session))["paxos: Nothing fails"])
+    assert (comparison.left.name, comparison.right.name) == (NAME, "paxos")
+
+
+def test_a_students_class_plays_in_it(installed, tmp_path):
+    (tmp_path / "mine.py").write_text(
+        "from primary_backup.teaching import Forgetful\n\nclass Mine(Forgetful):\n    pass\n", "utf-8"
+    )
+    assert cast_of("mine.py:Mine").protocol == NAME
+    assert "DURABLE" in invoke("check mine.py:Mine", code=1)
+    assert "DURABLE" in invoke("contrast nothing-fails mine.py:Mine", code=1)
+
+
+IN_THE_BROWSER = """
+import json, sys
+sys.path.insert(0, ".")
+from consensus_lab.site.browser.questions import answer
+def ask(what, **question):
+    return json.loads(answer(json.dumps({"ask": what, "figure": "f", **question}), lambda progress: None))
+def verdict(story, rule, old, new):
+    ask("open", story=story, taken=None)
+    told = ask("open", story=story, taken=[], edits={rule: ask("source", rule=rule).replace(old, new)})
+    return ask("search", run=told["run"], place={"round": 0}, bound={})
+print(json.dumps([
+    verdict("primary-backup/primary-crashes", "Backup.copy", "ctx.force", "ctx.append"),
+    verdict("primary-backup", "Primary.count", "self.have_it == self.backups", "self.have_it >= self.backups"),
+    ask("practise", about={"chapter": "primary-backup", "number": 0, "seed": "1", "script": ""}),
+]))
+"""
+
+
+def test_the_sites_python_has_it_and_judges_edits_of_its_rules(installed, tmp_path):
+    """Only the standard library is there besides the archive, as in the browser."""
+    parts = dict(laboratory._own_parts([]))
+    with tarfile.open(fileobj=BytesIO(laboratory.archive(parts["simulator"]))) as packed:
+        for member in packed:
+            (file := tmp_path / "browser" / member.name).parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(packed.extractfile(member).read())
+    command = [sys.executable, "-I", "-S", "-c", IN_THE_BROWSER]
+    done = subprocess.run(command, cwd=tmp_path / "browser", capture_output=True, timeout=120, check=False)
+    assert done.returncode == 0, done.stderr.decode()
+    wrong, right, problem = json.loads(done.stdout)
+    assert (wrong.get("ruling"), right.get("ruling")) == ("falsified", "proved"), (wrong, right)
+    assert problem["title"] == "Which backups still have the value?"
+    assert "主节点与备份" in laboratory.sentences_in("zh").values()
+
+
+def test_a_users_file_gets_what_the_descriptor_beside_it_declares(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name, text in guide.FILES.items():
+        if name.count("/") == 1:
+            plain = text.replace("from . import messages", "import messages").replace("from . ", "from mine ")
+            plain = plain.replace("from .", "from ").replace('Run("primary-backup"', 'Run("mine.py"')
+            (tmp_path / name.partition("/")[2].replace("__init__", "mine")).write_text(plain, "utf-8")
+    has_its_free_board("mine.py")
+    assert invoke("contrast nothing-fails mine.py").split()[-3:] == ["6", "3", "3"]
+    assert "who-has-a-copy" in invoke("problems mine.py --list")
+    invoke("problems mine.py")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "sentence"),
+    [
+        ("title =", "titel =", "there is no key titel; did you mean title?"),
+        ("order = 45", 'order = "45"', "order must be a whole number, not '45'"),
+        ('name = "primary-backup"', "", "the key name is missing"),
+        ('name = "primary-backup"', 'name = "backup"', "its name must be 'primary-backup'"),
+        ('["1", "2"]', "[1, 2]", "settings.replicas must be a text, not 1"),
+        ("bound = {", "bounds = {", "the key edits.proof.bound is missing"),
+        (', "Write({0})"]', "]", "typed.write pizza must be a list of 2"),
+        ("(?:write )?", "(write )?", "must have one group for each VALUE, WORD and NUMBER"),
+        ("(?:write )?", "(?:write ", "is no regular expression"),
+        ("Write({0})", "Write({1})", "has a placeholder that its pattern does not fill"),
+        ("[edits]", "[edits", "line 21"),
+    ],
+)
+def test_a_wrong_descriptor_is_refused_by_name_and_stops_nothing_else(installed, old, new, sentence):
+    file = installed / "protocol.toml"
+    file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+    assert sentence in invoke(f"scenarios {NAME}", code=2)
+    assert NAME not in Contents().stories
+    assert "paxos/duel" in invoke("scenarios paxos")
+
+
+def test_a_player_that_cannot_be_loaded_stops_no_other_comparison(installed):
+    (installed / "teaching.py").write_text("1 / 0", "utf-8")
+    assert "'teaching:PLAYER', which cannot be loaded: division by zero" in invoke(f"contrast {NAME}", code=2)
+    assert "zab: Nothing fails" in dict(partners(open_session("paxos/duel")))
+
+
+def test_listing_imports_no_protocol():
+    program = "import sys; from consensus_lab.scenarios import catalogue as c; c.scenario_files(); print(*sys.modules)"
+    loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout.split()
+    assert len(protocols()) >= 12
+    assert [name for name in loaded if name.startswith(("consensus_lab.protocols.", "consensus_lab.zookeeper"))] == []
