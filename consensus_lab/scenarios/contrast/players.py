@@ -13,8 +13,8 @@ from typing import Any
 from consensus_lab.kernel import Address, Cast, Cost
 from consensus_lab.scenarios.costs import afresh, settled
 from consensus_lab.scenarios.descriptor import built_in, descriptors
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.script_runner import Unmet
+from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 
 

@@ -41,7 +41,8 @@ def test_only_two_phase_commit_blocks_when_a_leader_that_has_decided_crashes(scr
 
 @pytest.mark.long
 def test_a_node_without_its_coordinator_blocks_only_in_two_phase_commit():
-    assert [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked] == [OF_THE_CHAPTER[0]]
+    blocked = [name for name, result in results("cut-off-before-anyone-heard").items() if result.blocked]
+    assert blocked == ["two-phase-commit"]
 
 
 @pytest.mark.long
