@@ -339,7 +339,7 @@ def of_screen() -> Iterator[Sentence]:
 
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
-    yield from of_code("cli", "kernel", "sim", "scenarios")
+    yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "on_tcp")
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())
 
 
