@@ -41,7 +41,7 @@ LONGEST = 400
 
 
 @dataclass
-class Wave:
+class BranchRound:
     """The last round of a branch, as far as it has come."""
 
     phase: Phase
@@ -56,9 +56,9 @@ class Wave:
     bursts: set[tuple[Address, Address, int]] = field(default_factory=set)  # the link and the step that sent on it
     leaders: set[Address] = field(default_factory=set)  # nodes that have begun to lead in it
 
-    def following(self) -> Wave:
+    def following(self) -> BranchRound:
         """The empty round after this one."""
-        return Wave(self.phase, self.seen)
+        return BranchRound(self.phase, self.seen)
 
     @property
     def shows(self) -> bool:

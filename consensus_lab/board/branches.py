@@ -6,7 +6,7 @@ real protocol, and only the reader makes something fail. The screen, the site an
 
 from __future__ import annotations
 
-from consensus_lab.board.branch_rounds import TOGETHER, Wave, is_heartbeat
+from consensus_lab.board.branch_rounds import TOGETHER, BranchRound, is_heartbeat
 from consensus_lab.board.deck import Deck
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import called, with_articles
@@ -70,7 +70,7 @@ def next_round(deck: Deck) -> list[WorldStep]:
     return steps
 
 
-def _rest_of(wave: Wave, world: World, picker: Seeded) -> Pick | None:
+def _rest_of(wave: BranchRound, world: World, picker: Seeded) -> Pick | None:
     """The next step of a round that has begun.
 
     Its steps may overtake messages that are due at about the same time, as on any network. But a timer is never early
@@ -91,7 +91,7 @@ def _rest_of(wave: Wave, world: World, picker: Seeded) -> Pick | None:
     return None
 
 
-def _may_stop(world: World, wave: Wave, choice: Choice, timer: Fire, is_earlier: bool) -> bool:
+def _may_stop(world: World, wave: BranchRound, choice: Choice, timer: Fire, is_earlier: bool) -> bool:
     """Whether a message must arrive before this timer. A timeout with a range is meant to let another node be first."""
     if not isinstance(choice, Deliver):
         return False

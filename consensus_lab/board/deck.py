@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consensus_lab.board.branch_rounds import LONGEST, Wave, is_heartbeat, sends
+from consensus_lab.board.branch_rounds import LONGEST, BranchRound, is_heartbeat, sends
 from consensus_lab.board.rounds import LATE, Round, Sorter, content_of
 from consensus_lab.board.scenes import (
     Split,
@@ -134,7 +134,7 @@ class Deck:
             for number in one.numbers:
                 self._homes[number] = at
 
-    def next_wave(self) -> Wave:
+    def next_wave(self) -> BranchRound:
         """An empty round that would follow the last one on a branch."""
         return self._sorter.wave.following()
 

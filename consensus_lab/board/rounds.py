@@ -19,7 +19,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from consensus_lab.board.branch_rounds import LONGEST, Opener, Phase, Wave
+from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Opener, Phase
 from consensus_lab.board.branch_rounds import content_of as content_of
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import QUIET
@@ -69,7 +69,7 @@ class Sorter:
     def __init__(self, phase: Phase) -> None:
         self.rounds = [Round("start", "fault")]
         self._phase = phase
-        self.wave = Wave(phase)
+        self.wave = BranchRound(phase)
         self._fold = Fold()
         self._floor = 1  # the first round that may still get steps
         self._since = 0  # steps since all rounds ended

@@ -73,7 +73,7 @@ class Lost:
 
 
 @message
-class Refused:
+class ConnectionRejected:
     """A connection was closed because of wrong input."""
 
     node: Address
@@ -88,9 +88,9 @@ class Stopped:
     reason: str = ""
 
 
-Event = Up | Ran | Decided | Answered | Noted | Connected | Lost | Refused | Stopped
+Event = Up | Ran | Decided | Answered | Noted | Connected | Lost | ConnectionRejected | Stopped
 KINDS: dict[str, Any] = {
-    kind.__name__: kind for kind in (Up, Ran, Decided, Answered, Noted, Connected, Lost, Refused, Stopped)
+    kind.__name__: kind for kind in (Up, Ran, Decided, Answered, Noted, Connected, Lost, ConnectionRejected, Stopped)
 }
 Report = Callable[[Event], None]
 
@@ -117,7 +117,7 @@ def sentence(event: Event) -> str:
             return f"is connected to {peer}"
         case Lost(_, peer):
             return f"has lost its connection to {peer}"
-        case Refused(_, reason):
+        case ConnectionRejected(_, reason):
             return f"closed a connection: {reason}"
         case Stopped(_, reason):
             return f"broke: {reason}" if reason else "stopped"

@@ -18,7 +18,7 @@ from consensus_lab.kernel import CLIENT, Address, Disconnected, Links, Recovered
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import FrameError, ListenError, MalformedError
-from consensus_lab.net.events import Connected, Lost, Refused, Report, silent
+from consensus_lab.net.events import Connected, ConnectionRejected, Lost, Report, silent
 from consensus_lab.net.framing import LONGEST, LONGEST_HELLO, Frames, Hello, fitting, framed, framed_lines
 from consensus_lab.net.ports import HOST
 
@@ -256,7 +256,7 @@ class TcpBus:
             self._receiver.deliver(peer, message)
 
     def refused(self, connection: Connection, reason: str) -> None:
-        self._report(Refused(self.me, reason))
+        self._report(ConnectionRejected(self.me, reason))
 
     def closed(self, connection: Connection) -> None:
         self._open.discard(connection)

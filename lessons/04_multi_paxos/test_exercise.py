@@ -11,8 +11,7 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
-from consensus_lab.grading.promises.backlog import THOUSANDS, works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import THOUSANDS, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.protocols import multi_paxos as mixtures
 from consensus_lab.grading.promises.protocols import multi_paxos as promises
 from consensus_lab.grading.schedules import played

@@ -10,8 +10,7 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
-from consensus_lab.grading.promises.backlog import works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.protocols import zab as promises
 from consensus_lab.grading.schedules import played
 from consensus_lab.grading.stories import N1_COMES_BACK, ZAB

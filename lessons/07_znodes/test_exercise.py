@@ -14,8 +14,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools, tree_promises
-from consensus_lab.grading.promises.backlog import LONG, works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import LONG, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.numbers import CountsOnce
 from consensus_lab.grading.promises.tree_promises import server_part, show_requests

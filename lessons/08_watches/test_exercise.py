@@ -16,8 +16,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import THOUSANDS, works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import THOUSANDS, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.recipes.adversary import withstands
 from consensus_lab.grading.promises.recipes.waiting import MissesNoChange
 from consensus_lab.grading.promises.tree_promises import CLIENTS, show_requests

@@ -12,8 +12,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG, works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import LONG, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.tree_promises import CLIENTS, show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.stories import SESSIONS

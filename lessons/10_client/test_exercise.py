@@ -10,8 +10,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG, works_off
-from consensus_lab.grading.promises.judge import brief, keeps
+from consensus_lab.grading.promises.judge import LONG, brief, keeps, works_off
 from consensus_lab.grading.promises.tree_promises import show_requests
 from consensus_lab.grading.recipe_checks import clients
 from consensus_lab.grading.servers.beside_kazoo import shares_root

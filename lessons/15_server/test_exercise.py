@@ -12,8 +12,7 @@ import pytest
 
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG, works_off
-from consensus_lab.grading.promises.judge import brief, keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import LONG, brief, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.tree_promises import CLIENTS, HeldServer
 from consensus_lab.grading.stories import POWER_FAILURES
 from consensus_lab.language.sentences import tr

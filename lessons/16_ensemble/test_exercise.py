@@ -10,8 +10,7 @@ import pytest
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import works_off
-from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.judge import keeps, works_off
 from consensus_lab.grading.promises.protocols import ensemble as promises
 from consensus_lab.grading.servers.ensemble_talk import Talk
 from consensus_lab.grading.servers.real_ensemble import carried, classes

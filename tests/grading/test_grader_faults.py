@@ -19,8 +19,7 @@ from consensus_lab.grading.findings import NotJudged
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import PACKAGE, SOLUTIONS, Lesson, find_lesson
 from consensus_lab.grading.promises import HYPOTHESIS, pools
-from consensus_lab.grading.promises.backlog import works_off
-from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.grading.promises.judge import keeps, works_off
 from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner import probes
 from consensus_lab.grading.runner.control import our_answer, typo_in

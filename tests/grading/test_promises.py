@@ -7,12 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading.authoring.crashes import is_crash
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG, works_off
-from consensus_lab.grading.promises.judge import keeps, keeps_in_each
+from consensus_lab.grading.promises.judge import LONG, keeps, keeps_in_each, works_off
 from consensus_lab.grading.promises.tree_promises import show_requests
+from consensus_lab.grading.runner.control import is_crash
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.zookeeper.core.watches import WatchManager

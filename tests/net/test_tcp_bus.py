@@ -15,7 +15,7 @@ from consensus_lab.kernel.notation import vocabulary
 from consensus_lab.net.caller import Caller
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import FrameError, ListenError
-from consensus_lab.net.events import Connected, Event, Lost, Refused
+from consensus_lab.net.events import Connected, ConnectionRejected, Event, Lost
 from consensus_lab.net.framing import LENGTH, Hello, framed
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
@@ -128,10 +128,10 @@ def test_an_invalid_message_closes_the_connection_and_is_reported(ports: Ports, 
         async with running(a):
             reader, writer = await caller(ports, sent)
             await reader.read()  # until a hangs up
-            await a.until(lambda: any(isinstance(event, Refused) for event in a.events))
+            await a.until(lambda: any(isinstance(event, ConnectionRejected) for event in a.events))
             writer.close()
             assert [heard for heard in a.heard if not isinstance(heard[1], Disconnected)] == []
-        (refused,) = (event for event in a.events if isinstance(event, Refused))
+        (refused,) = (event for event in a.events if isinstance(event, ConnectionRejected))
         assert reason in refused.reason
 
     play(story())
@@ -158,10 +158,10 @@ def test_both_ends_report_different_versions_of_a_protocol(ports: Ports):
         a, b = Node("a", network(ports)), Node("b", network(ports, codec=Codec({"Yes": Yes})))
         async with running(a, b):
             for node in (a, b):
-                await node.until(lambda node=node: any(isinstance(event, Refused) for event in node.events))
+                await node.until(lambda node=node: any(isinstance(event, ConnectionRejected) for event in node.events))
             assert not a.is_connected_to("b")
-        assert Refused("a", "b and a have different messages of test: update one") in a.events
-        assert Refused("b", "a and b have different messages of test: update one") in b.events
+        assert ConnectionRejected("a", "b and a have different messages of test: update one") in a.events
+        assert ConnectionRejected("b", "a and b have different messages of test: update one") in b.events
 
     play(story())
 

@@ -16,7 +16,6 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.grading.authoring.crashes import is_crash
 from consensus_lab.grading.authoring.wrong_answers import (
     WrongAnswer,
     classes_in,
@@ -30,6 +29,7 @@ from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, L
 from consensus_lab.grading.recipe_checks import PROBE
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.child_process import Start, started
+from consensus_lab.grading.runner.control import is_crash
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 

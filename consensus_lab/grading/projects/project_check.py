@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from consensus_lab.grading.authoring.crashes import NO_SUCH_NAME
 from consensus_lab.grading.authoring.lesson_check import LessonReport, Problem, Progress
 from consensus_lab.grading.lessons import FILES, SOLUTIONS, WRONG, Lesson
 from consensus_lab.grading.projects.bank import Answer, graded, known_bugs, solutions
 from consensus_lab.grading.reports import Report
+from consensus_lab.grading.runner.control import NO_SUCH_NAME
 from consensus_lab.grading.runner.warm_process import warm_start
 
 

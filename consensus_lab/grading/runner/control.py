@@ -11,6 +11,7 @@ library has none either, as in a project, the control run finds only the faults 
 
 from __future__ import annotations
 
+import builtins
 import re
 import traceback
 from collections.abc import Callable, Iterator
@@ -18,7 +19,6 @@ from contextlib import suppress
 from pathlib import Path
 from types import FrameType
 
-from consensus_lab.grading.authoring.crashes import PYTHONS
 from consensus_lab.grading.credit.signed_log import orders_for
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
@@ -128,3 +128,25 @@ def excuse_faults(events: Events, control: Callable[[list[str]], Events]) -> Non
             excused = unloaded if test in unloaded else [test, *events.not_run_after(test)]
             why = tr(FAULT_IN_BROWSER, error=error) if in_browser() else tr(FAULT, error=error)
             events.end(excused, Ending("unjudged", why))
+
+
+# -- crashes -----------------------------------------------------------------------------------------------------------
+# Tells a wrong answer that the tests refute from one that merely crashed.
+#
+# An answer that uses a field which does not exist fails every test, whatever the tests require. So does one at which
+# the library's own code breaks. Neither shows that the tests would notice the mistake that its author had in mind.
+#
+# Only the message of a failure comes back from the process of the tests, so the message is read here.
+
+ERRORS = [name for name, kind in vars(builtins).items() if isinstance(kind, type) and name.endswith("Error")]
+PYTHONS = re.compile(rf"(?<![A-Za-z])(?:{'|'.join(ERRORS)}|JuteError)(?![A-Za-z])")
+"""The errors of a mistake in a program. Those of ZooKeeper, such as NoNodeError, are answers to expect."""
+NO_SUCH_NAME = re.compile(r"NameError|ImportError|ModuleNotFoundError|AttributeError(?!.*'NoneType')")
+"""The answer uses something that is not there. To forget that a value may be None is a real mistake."""
+OWN_LINE = re.compile(r"exercise\.py|\(line \d")
+
+
+def is_crash(message: str) -> bool:
+    """Whether this failure is an error outside the answer's own lines, or a name that the answer cannot have."""
+    first = message.partition("\n")[0]
+    return bool(PYTHONS.search(first) and (not OWN_LINE.search(first) or NO_SUCH_NAME.search(first)))

@@ -7,7 +7,7 @@ from itertools import chain, permutations, zip_longest
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG
+from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.protocols.election import judges_votes
 from consensus_lab.grading.promises.protocols.zab import commits_in_order
 from consensus_lab.grading.promises.single_node import Short, pick

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG
+from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.protocols.paxos import ballots
 from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, sending, short, shuffled, subset, up_to
 from consensus_lab.grading.promises.trial import Trial

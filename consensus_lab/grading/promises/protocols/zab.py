@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from consensus_lab.grading.promises import pools
-from consensus_lab.grading.promises.backlog import LONG
+from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, short, shuffled, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address

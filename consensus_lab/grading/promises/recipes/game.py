@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Promise
-from consensus_lab.grading.promises.recipes.run import WRITES, Call, Change, Run, Step
+from consensus_lab.grading.promises.recipes.run import WRITES, Change, RecipeCall, Run, Step
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import SessionExpiredError
@@ -34,7 +34,7 @@ class Game:
         self.moves: list[ClientMove | Act] = []
         self.writes: set[int] = set()  # the places of the moves that were about a write
         self.error: BaseException | None = None
-        self.call: Call | None = None
+        self.call: RecipeCall | None = None
         self._in_a_row = 0
         promise.begin(self.run)
 
@@ -106,7 +106,7 @@ class Game:
                     "reaches the limit that Python has for recursion. Use a loop."
                 )
                 raise Broken(tr(deeper))
-        for self.call in (each for each in news if isinstance(each, Call)):
+        for self.call in (each for each in news if isinstance(each, RecipeCall)):
             if self.call.error is None:
                 promise.returned(run, self.call)
             elif not (isinstance(self.call.error, SessionExpiredError) and promise.may_raise(run, self.call)):

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, ClassVar
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice, Promise, Race, brief
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Step
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Step
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import KazooState
 from consensus_lab.zookeeper.recipes.exactly_once import number
@@ -138,12 +138,12 @@ class SharesWithReaders(InLine):
 
     kinds: ClassVar[tuple[str, ...]] = (WRITER, READER)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if call.method == self.method and (ahead := self.ahead(run, call.client)):
             early = "{client} took the lock, although {name} stands before its {mine}. Both may hold it at once."
             raise Broken(tr(early, client=call.client, name=ahead[0], mine=run.owned(call.client, self.path)[0]))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if not self.ahead(run, call.client):
             late = "{client} still waits, although no node before its own keeps it out. The lock is free for it."
             raise Broken(tr(late, client=call.client))
@@ -156,7 +156,7 @@ class OneAtATime(SharesWithReaders):
     kinds = (WRITER,)
     kept_out_by = (WRITER, READER)
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         super().waits(run, call)
         view, nearest = run.server.view(), self.ahead(run, call.client)[-1]
         watched = {path for path, by in (*view.data_watches, *view.child_watches) if by == call.client}
@@ -192,7 +192,7 @@ class StandsInLineOnce(InLine):
             chosen = "{client}'s node {name} is not sequential. Only the server's numbers give the order of the line."
             raise Broken(tr(chosen, client=change.call.client, name=new[0]))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if call.method != self.method or not run.session(call.client):
             return
         mine, nodes = run.owned(call.client, self.path), run.tree.children(self.path)
@@ -232,7 +232,7 @@ class StopsWhenCutOff(InLine):
     def asks(self, client: str) -> str:
         return tr("{client} stands for election", client=client)
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         client = run.clients[call.client]
         if not call.notes or run.is_entering(call.client):
             return
@@ -257,7 +257,7 @@ class StopsWhenCutOff(InLine):
                 tr("{client} stopped although it is connected. The cluster has no master.", client=call.client)
             )
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         client = run.clients[call.client]
         if call.notes and client.connection != call.notes[0]:
             blocking = "{client} does not return after its connection was lost. Its node keeps the next master out."

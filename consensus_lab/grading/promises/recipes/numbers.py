@@ -15,7 +15,7 @@ from consensus_lab.grading.promises.recipes.promise import (
     brief,
     must_return,
 )
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Tree
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.messages import Create, SetData
 
@@ -80,7 +80,7 @@ class CountsOnce(Promise):
             raise Broken(tr(wrong, client=call.client, old=old, new=new, right=old + call.given[0]))
         call.seen.append((old, new))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if call.given[0] and not call.seen:
             lost = "{client} returned, but no write of its own was carried out. Its amount is missing from the counter."
             raise Broken(tr(lost, client=call.client))
@@ -108,12 +108,12 @@ class UniqueNumbers(Promise):
     def others_take(self, run: Run, count: int) -> bool:
         return run.age(self.path, count, tr("other clients take {count} numbers", count=count))
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         if call.requests > 1 + call.losses:
             costly = "{client} sends a second request for one number. One is enough, and each makes its caller wait."
             raise Broken(tr(costly, client=call.client))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         must_return(call, int)
         if not call.requests:
             alone = "{client} returned {result} without a request. It cannot know which numbers other machines have."
@@ -185,7 +185,7 @@ class TakesTheLowest(Promise):
                 raise Broken(tr(unfair, best=best, least=old[best], **values))
             call.seen.append(name)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if not call.seen:
             lost = "{client} returned, but has raised no load. The server gets work that is not counted."
             raise Broken(tr(lost, client=call.client))
@@ -250,7 +250,7 @@ class NeverGoesBack(Promise):
             wrong = "{client} wrote {new} in place of {done}. The next worker leaves out the commands between them."
             raise Broken(tr(wrong, client=call.client, new=new, done=call.given[0]))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if self.mine not in run.tree or number_in(run.tree, self.mine) < call.given[0]:
             lost = "{client} returned, but {done} is not noted. The next worker does this command again."
             raise Broken(tr(lost, client=call.client, done=call.given[0]))

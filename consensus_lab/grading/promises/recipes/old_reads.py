@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.promises.recipes.run import METHODS, WRITES, Call, Run, Step
+from consensus_lab.grading.promises.recipes.run import METHODS, WRITES, RecipeCall, Run, Step
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.called import Caller
@@ -71,7 +71,7 @@ class _LateServer:
         while self.missing:
             self.run.write("", m.SetData(self.path, self.missing.pop(0)))
 
-    def play(self, method: str, troubles: Sequence[str]) -> Call:
+    def play(self, method: str, troubles: Sequence[str]) -> RecipeCall:
         """Let the reader make one call, to its end."""
         trial = self.trial
         trial.step("{client} calls {call}", client=READER, call=f"{method}()")

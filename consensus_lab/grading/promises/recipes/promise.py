@@ -14,7 +14,7 @@ from random import Random
 from typing import Any, ClassVar, NamedTuple, TypeVar
 
 from consensus_lab.grading.promises.pools import DATA, EDGES, WORDS
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, brief
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, brief
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation import messages as m
@@ -181,22 +181,22 @@ class Promise:
     def changed(self, run: Run, change: Change) -> None:
         """Judge a write."""
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         """Judge the latest call of a client, after each step of anybody."""
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         """Judge a call at the moment at which it returns."""
 
-    def may_raise(self, run: Run, call: Call) -> bool:
+    def may_raise(self, run: Run, call: RecipeCall) -> bool:
         """Whether a call may end with SessionExpiredError. No other error is allowed."""
         return call.client in run.expired
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         """Judge a call that has not ended although no request is on its way."""
         raise Broken(tr("{client} waits, although there is nothing to wait for. It never returns.", client=call.client))
 
 
-def must_return(call: Call, kind: type) -> None:
+def must_return(call: RecipeCall, kind: type) -> None:
     """Raise Broken unless the result has this type."""
     if call.result is None:
         raise Broken(tr("it returned nothing, but its caller needs {kind}. Is a return missing?", kind=kind.__name__))

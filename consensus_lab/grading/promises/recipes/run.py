@@ -79,7 +79,7 @@ class Tree(dict[str, Node]):
 
 
 @dataclass(eq=False)
-class Call:
+class RecipeCall:
     """One call of a method of the recipe. `seen` is for the promise, to remember what it has noticed."""
 
     client: str
@@ -102,7 +102,7 @@ class Call:
 class Change(NamedTuple):
     """A write, and the call that sent it. None for the other client's writes, and for the end of a session."""
 
-    call: Call | None
+    call: RecipeCall | None
     before: Tree
     after: Tree
 
@@ -117,11 +117,13 @@ class Run:
         self.clients = {name: CalledClient(name, kind, number, caller) for number, name in enumerate(names, 1)}
         self.requests: dict[str, deque[Any]] = {name: deque() for name in names}  # on their way to the server
         self.tree = Tree()
-        self.calls: list[Call] = []
-        self.latest: dict[str, Call] = {}
+        self.calls: list[RecipeCall] = []
+        self.latest: dict[str, RecipeCall] = {}
         self.expired: set[str] = set()  # the clients that have lost a session
         self.crashed: set[str] = set()
-        self.news: list[Change | Call] = []  # writes, and calls that have ended, until the promise has judged them
+        self.news: list[
+            Change | RecipeCall
+        ] = []  # writes, and calls that have ended, until the promise has judged them
         self.log: list[tuple[Step | None, str, Any]] = []  # None: a command
         self.clauses: list[str] = []  # the case, in clauses
         self._overtaker = ""
@@ -142,7 +144,7 @@ class Run:
         clause = clause or tr("{client} calls {call}", client=client, call=shown)
         self._say(tr("{what} with a new object of the recipe", what=clause) if self.is_fresh else clause)
         call = replace(call, fresh=self.is_fresh, me=self._names.pop(client, ""))
-        self.latest[client] = Call(client, call.method, call.given, [self.tree])
+        self.latest[client] = RecipeCall(client, call.method, call.given, [self.tree])
         self.calls.append(self.latest[client])
         self.log.append((None, client, call))
         self._tell(client, call)
@@ -310,7 +312,7 @@ class Run:
             if to in self.clients and to != deaf:
                 self._tell(to, reply)
 
-    def _look(self, writer: Call | None) -> None:
+    def _look(self, writer: RecipeCall | None) -> None:
         number = self.server.sessions.index
         tree = Tree(
             (path, Node(node.data or b"", node.ephemeral_owner and number(node.ephemeral_owner), node.czxid))

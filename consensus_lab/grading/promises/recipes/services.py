@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice, Promise, Race, brief
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Step, Tree
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Step, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.called import Caller
 
@@ -32,7 +32,7 @@ class StaysRegistered(Promise):
     def may_expire(self, run: Run, client: str) -> bool:
         return bool(run.calls)
 
-    def may_raise(self, run: Run, call: Call) -> bool:
+    def may_raise(self, run: Run, call: RecipeCall) -> bool:
         return False
 
     def changed(self, run: Run, change: Change) -> None:
@@ -40,10 +40,10 @@ class StaysRegistered(Promise):
             dropped = "it gave up its node although its session still lived. Until it is back, nobody finds the server."
             raise Broken(tr(dropped))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         raise Broken(tr("it returned. When the session expires, nobody registers the server again."))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         nodes = run.tree.children(self.service)
         if not nodes:
             raise Broken(tr("it waits, and the server is not registered. It runs, but no client finds it."))
@@ -109,7 +109,7 @@ class PublishesWhole(Promise):
                     torn = "{name} was published with {parts}, and now has {found}. A reader may be reading it."
                     raise Broken(tr(torn, name=name, parts=dict(earlier.given[0]), found=found or {}))
 
-    def _made_current(self, run: Run, call: Call, change: Change) -> None:
+    def _made_current(self, run: Run, call: RecipeCall, change: Change) -> None:
         version, parts = self.current(change.after), dict(call.given[0])
         found = self.parts(change.after, version)
         if found is None:
@@ -129,7 +129,7 @@ class PublishesWhole(Promise):
             raise Broken(tr(reused, client=call.client, name=version))
         call.seen.append(version)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if all(self.parts(tree, self.current(tree)) != dict(call.given[0]) for tree in call.trees):
             unseen = "{client} returned, but its version never was the current one. No reader gets it."
             raise Broken(tr(unseen, client=call.client))

@@ -9,7 +9,7 @@ from typing import Any
 
 from consensus_lab.grading.promises.pools import SIZES
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice, Promise, Race, brief, must_return
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Step, Tree
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Step, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.messages import Create, CreateMode, Delete, SetData
@@ -51,7 +51,7 @@ class MissesNoChange(Promise):
     def overtake(self, run: Run) -> bool:
         return self.other_writes(run, self.start)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         must_return(call, bytes)
         if call.result == call.given[0]:
             same = "it returned {data}, which is the known data. Its caller takes that for a change."
@@ -60,7 +60,7 @@ class MissesNoChange(Promise):
             never = "it returned {data}, which the node did not have during the call. Its caller is misled."
             raise Broken(tr(never, data=brief(call.result)))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if (data := run.tree.data(self.path)) != call.given[0]:
             missed = "it still waits, although the node has the data {data}. If nobody writes again, it waits for ever."
             raise Broken(tr(missed, data=brief(data)))
@@ -110,11 +110,11 @@ class WaitsWhileItExists(Promise):
         if change.call is not None and self.node in change.before and self.node not in change.after:
             raise Broken(tr("it deleted {path} itself. It must wait until another client does.", path=self.node))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if all(self.node in tree for tree in call.trees):
             raise Broken(tr("it returned while {path} still exists. Its caller goes on too early.", path=self.node))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if self.node not in run.tree:
             missed = "it still waits, although {path} does not exist. No event will come, so it waits for ever."
             raise Broken(tr(missed, path=self.node))
@@ -216,7 +216,7 @@ class TellsWhoCameAndWent(Promise):
     def members(self, tree: Tree) -> set[str]:
         return {node.data.decode() for node in tree.children(self.path).values()}
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         result, known = call.result, set(call.given[0])
         if not (isinstance(result, tuple | list) and [type(each) for each in result] == [frozenset] * 2):
             shape = "it returned {result}, but its caller needs two frozensets: who has joined, and who has left."
@@ -243,7 +243,7 @@ class TellsWhoCameAndWent(Promise):
             unsaid = "it does not say that {names} left before the call. Its caller's list stays wrong."
             raise Broken(tr(unsaid, names=_listed(wrong)))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         members, known = self.members(run.tree), set(call.given[0])
         if members - known:
             missed = "it still waits, although {names} joined. If nothing else changes, it waits for ever."
@@ -304,7 +304,7 @@ class MeetsTheOthers(Promise):
     def begun(self, run: Run, client: str) -> int:
         return sum(call.client == client for call in run.calls)
 
-    def behind(self, run: Run, call: Call) -> list[str]:
+    def behind(self, run: Run, call: RecipeCall) -> list[str]:
         """The clients that have not come as far as this call, and are still running."""
         far = self.begun(run, call.client)
         return [client for client in self.clients if self.begun(run, client) < far and client not in run.expired]
@@ -315,7 +315,7 @@ class MeetsTheOthers(Promise):
         rounds = {(self.begun(run, each) + 1) // 2 for each in self.clients}
         return call is not None and (call.method == "enter") == call.ended and len(rounds) == 1
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if behind := tr(", ").join(self.behind(run, call)):
             early = "{client} returned from {method} before {others} called it. The barrier does not hold anybody back."
             raise Broken(tr(early, client=call.client, method=call.method, others=behind))
@@ -326,7 +326,7 @@ class MeetsTheOthers(Promise):
             dirty = "the last client has left, but {names} is still there. The next ones would not wait for each other."
             raise Broken(tr(dirty, names=tr(", ").join(nodes)))
 
-    def _has_entered(self, run: Run, call: Call) -> None:
+    def _has_entered(self, run: Run, call: RecipeCall) -> None:
         ready = run.tree.get(f"{self.path}/ready")
         if ready is None or ready.owner:
             unsigned = "{client} has begun, but there is no persistent node ready. A slow client may wait for ever."
@@ -335,7 +335,7 @@ class MeetsTheOthers(Promise):
             unseen = "{client} has begun, but has no ephemeral node. The others cannot tell whether it still works."
             raise Broken(tr(unseen, client=call.client))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if not self.behind(run, call):
             stuck = "{client} still waits in {method}, although no client is missing. It waits for ever."
             raise Broken(tr(stuck, client=call.client, method=call.method))

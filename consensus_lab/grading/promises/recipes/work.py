@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice, Promise, Race, brief, must_return
-from consensus_lab.grading.promises.recipes.run import Call, Change, Node, Run, Tree
+from consensus_lab.grading.promises.recipes.run import Change, Node, RecipeCall, Run, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import (
     BadVersionError,
@@ -77,11 +77,11 @@ class _WithDo(Promise):
         """One piece of work fails with each error in turn, and then it succeeds."""
         return [[work, *(self.works("c1", method, fails) for fails in (*range(1, len(ERRORS)), 0))]]
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         if sum(isinstance(note, tuple) for note in call.notes) > 1:
             raise Broken(tr("{client} called do a second time. One call does one piece of work.", client=call.client))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if len(call.notes) < 2:
             raise Broken(tr("{client} returned, but has not awaited do. The work is not done.", client=call.client))
         if COPIED in call.notes:
@@ -165,11 +165,11 @@ class DoesEachCommand(_WithDo):
     def overtake(self, run: Run) -> bool:
         return _comes_and_goes(run, f"{self.path}/command-{0:010d}")
 
-    def due(self, run: Run, call: Call) -> str | None:
+    def due(self, run: Run, call: RecipeCall) -> str | None:
         """The command for this call, if there is one yet."""
         return next(filter(None, map(self.next_in, call.trees)), None)
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         super().goes_on(run, call)
         if call.notes and not call.seen:
             call.seen.append(name := self.due(run, call))
@@ -190,7 +190,7 @@ class DoesEachCommand(_WithDo):
             if change.after[self.mine].owner:
                 raise Broken(tr("it created an ephemeral node. The progress is lost when the worker crashes."))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         if call.method == "next_command":
             if call.result is None or call.result != self.due(run, call):
                 wrong = "it returned {result}, but the next command is {right}. Each must be done, in their order."
@@ -202,7 +202,7 @@ class DoesEachCommand(_WithDo):
                 tr("it has done command {done}, but not noted it. It will do it again.", done=call.notes[0][0])
             )
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if name := self.next_in(run.tree):
             raise Broken(
                 tr("it still waits, although {name} is there. If no other comes, it waits for ever.", name=name)
@@ -288,7 +288,7 @@ class TakesTheFirst(Promise):
                 raise Broken(tr(unfair, client=call.client, name=name, first=seen[0]))
             call.seen.append(before[name].data)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         must_return(call, bytes)
         values = {"client": call.client, "result": brief(call.result)}
         if not call.seen:
@@ -298,7 +298,7 @@ class TakesTheFirst(Promise):
             wrong = "{client} deleted the element {data}, but returned {result}. That element is lost."
             raise Broken(tr(wrong, data=brief(call.seen[0]), **values))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if call.seen:
             lost = "{client} deleted the element {data}, but waits for another. That element is lost."
             raise Broken(tr(lost, client=call.client, data=brief(call.seen[0])))
@@ -336,7 +336,7 @@ class LosesNoWork(_WithDo):
         self.create(run, self.path)
         run.write("", Create(self.entries), Create(self.taken))
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         super().goes_on(run, call)
         if len(call.notes) != 1 or not run.session(call.client):
             return
@@ -351,7 +351,7 @@ class LosesNoWork(_WithDo):
             early = "{client} deleted an element whose work is not done. Nobody else can do it now, so it may be lost."
             raise Broken(tr(early, client=call.client))
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         super().returned(run, call)
         if run.owned(call.client, self.taken):
             kept = (
@@ -363,7 +363,7 @@ class LosesNoWork(_WithDo):
                 tr("{client} left a finished element in the queue. It will be done again.", client=call.client)
             )
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         if call.notes or run.owned(call.client, self.taken):
             super().waits(run, call)
         if run.tree.children(self.entries).keys() - run.tree.children(self.taken).keys():

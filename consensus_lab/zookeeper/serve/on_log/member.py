@@ -25,7 +25,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.net.clock import LoopClock
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import NetError, TooLongError
-from consensus_lab.net.events import Decided, Event, Noted, Refused, Report, sentence
+from consensus_lab.net.events import ConnectionRejected, Decided, Event, Noted, Report, sentence
 from consensus_lab.net.framing import LONGEST
 from consensus_lab.net.host import Disk, Host
 from consensus_lab.net.journal import Journal
@@ -220,7 +220,7 @@ class LogMember(Standalone):
             self._delivered.append(event.value)
         elif type(event) is Noted:
             LOG.info("%s %s", self._me, sentence(event))
-        elif type(event) is Refused:
+        elif type(event) is ConnectionRejected:
             self._warn(f"{self._me} {sentence(event)}")
 
     def _warn(self, warning: str) -> None:

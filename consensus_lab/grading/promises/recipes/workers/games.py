@@ -16,7 +16,7 @@ from consensus_lab.grading.promises.recipes.adversary import always_lost, first_
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice
 from consensus_lab.grading.promises.recipes.report import Replay, Retold, refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, Call, Run, Step
+from consensus_lab.grading.promises.recipes.run import READS, WRITES, RecipeCall, Run, Step
 from consensus_lab.grading.promises.recipes.workers.promises import (
     COUNT,
     ECHO,
@@ -311,7 +311,7 @@ class Costs(Case):
         master = LEDGERS[run].master
         return master is not None and run.take(Step.CRASH, master.client)
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         super().goes_on(run, call)
         if not run.crashed and sum(_spent(run).values()) > MOST_REQUESTS:
             costly = (
@@ -321,7 +321,7 @@ class Costs(Case):
             spent = _spent(run)
             raise Broken(tr(costly, most=MOST_REQUESTS, client=max(spent, key=spent.__getitem__)))
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         super().waits(run, call)
         spent = _spent(run)
         for role in (MASTER,) if run.crashed else (MASTER, WORKER):

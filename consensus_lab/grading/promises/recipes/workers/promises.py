@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from consensus_lab.grading.promises.recipes.promise import Broken, Promise, brief
-from consensus_lab.grading.promises.recipes.run import Call, Change, Run, Tree
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Tree
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.messages import Create
@@ -116,7 +116,7 @@ class Ledger:
     notes: list[tuple[int, str, Chose | Began | Finished]] = field(default_factory=list)  # after so much of the log
 
 
-def is_working(call: Call) -> bool:
+def is_working(call: RecipeCall) -> bool:
     """Whether this client is in `do`."""
     return bool(call.notes) and isinstance(call.notes[-1], Began)
 
@@ -126,7 +126,7 @@ def outside_do(run: Run) -> list[str]:
     return [each for each in run.busy() if run.requests[each] or not is_working(run.latest[each])]
 
 
-def running(run: Run, role: str) -> list[Call]:
+def running(run: Run, role: str) -> list[RecipeCall]:
     """The masters or the workers that have started and not crashed."""
     return [call for call in run.latest.values() if call.method == role and not call.ended]
 
@@ -208,7 +208,7 @@ class DoesEachTask(Promise):
 
     # -- choose and do -----------------------------------------------------------------------------------------------
 
-    def goes_on(self, run: Run, call: Call) -> None:
+    def goes_on(self, run: Run, call: RecipeCall) -> None:
         ledger, session = LEDGERS[run], Session(call.client, run.session(call.client))
         ledger.calm.setdefault(session, call.losses)
         ledger.names.add(run.clients[call.client].me)
@@ -231,14 +231,14 @@ class DoesEachTask(Promise):
             ledger.calm = {Session(client, run.session(client)): each.losses for client, each in run.latest.items()}
             _judge_idleness(run)
 
-    def returned(self, run: Run, call: Call) -> None:
+    def returned(self, run: Run, call: RecipeCall) -> None:
         over = "{method} has returned in {client}. It must run for ever, because more tasks may come."
         raise Broken(tr(over, method=call.method, client=call.client))
 
-    def may_raise(self, run: Run, call: Call) -> bool:
+    def may_raise(self, run: Run, call: RecipeCall) -> bool:
         return False
 
-    def waits(self, run: Run, call: Call) -> None:
+    def waits(self, run: Run, call: RecipeCall) -> None:
         """Nothing is owed while there is no master or no worker."""
         if not (running(run, MASTER) and running(run, WORKER)):
             return
