@@ -33,9 +33,9 @@ UNKNOWN = -1
 class KeyTable:
     """A set of keys, each with a place."""
 
-    def __init__(self) -> None:
+    def __init__(self, bits: int = 12) -> None:
         self.count = 0
-        self._make(12)
+        self._make(bits)
 
     def _make(self, bits: int) -> None:
         self._shift = np.uint64(64 - bits)
