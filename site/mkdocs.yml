@@ -27,7 +27,7 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/dial.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css]
+extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/widget.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
@@ -39,7 +39,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/diagram.js
   - player/nodes.js
   - player/board.js
-  - player/dial.js
+  - player/widget.js
   - player/steps.js
   - player/python.js
   - player/grader.js

@@ -28,7 +28,7 @@ from consensus_lab.sim import Submit, World, WorldStep
 
 
 @dataclass(frozen=True)
-class Call:
+class CallForm:
     """A message that is a call. Its answer has the same `token`."""
 
     token: Hashable
@@ -45,7 +45,7 @@ class Answer:
     value: Any = None
 
 
-Reading = Callable[[Any], Call | Answer | None]
+Reading = Callable[[Any], CallForm | Answer | None]
 """Tells the messages and decisions that are calls and answers. It returns None for all others."""
 
 
@@ -68,7 +68,7 @@ def history_of(steps: Iterable[WorldStep], reading: Reading) -> History:
     operations: dict[Hashable, Operation] = {}
     for moment, event in enumerate(event for step in steps for event in client_events(step)):
         match reading(event):
-            case Call(token, client, verb, arguments) if token not in operations:
+            case CallForm(token, client, verb, arguments) if token not in operations:
                 operations[token] = Operation(client, verb, arguments, moment)
             case Answer(token, value) if token in operations and operations[token].returned is None:
                 operations[token] = replace(operations[token], returned=moment, answer=value)
@@ -89,13 +89,13 @@ def client_events(step: WorldStep) -> Iterator[Any]:
 # -- by protocol -------------------------------------------------------------------------------------------------------
 
 
-def read_key_value(event: Any) -> Call | Answer | None:
+def read_key_value(event: Any) -> CallForm | Answer | None:
     """Multi-Paxos: its clients announce each request and each answer."""
     match event:
         case Invoked(request):
             verb, arguments = verb_and_arguments(request.operation)
             verb = "swap" if verb == "put" else verb  # the word of the model `kv`: Put returns the old value
-            return Call((request.client, request.number), request.client, verb, arguments)
+            return CallForm((request.client, request.number), request.client, verb, arguments)
         case Returned(request, reply):
             return Answer((request.client, request.number), reply.result)
     return None

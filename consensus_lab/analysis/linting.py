@@ -33,8 +33,7 @@ from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import SHIPPED, quoted
 from consensus_lab.kernel.trace import write_parameters
-from consensus_lab.scenarios.catalogue import protocols
-from consensus_lab.scenarios.roles import has_cast, part_of
+from consensus_lab.scenarios.catalogue import has_cast, part_of, protocols
 from consensus_lab.scenarios.scenario import scenarios_in
 from consensus_lab.scenarios.targets import cast_of, classes_that_play
 from consensus_lab.scenarios.time_limit import rule_limit

@@ -30,13 +30,11 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import called, fact, told
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Names, Path, Tree, Watch
-from consensus_lab.scenarios.did_you_mean import suggest
-from consensus_lab.scenarios.folds import WAVES, Fold
-from consensus_lab.scenarios.further_requests import picker_after
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.free.further_requests import picker_after
+from consensus_lab.scenarios.narration import WAVES, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, suggest
 from consensus_lab.sim import Fire, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.world import Pick

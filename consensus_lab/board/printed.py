@@ -10,7 +10,7 @@ from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Poll
 
 HEIGHT = 17
 """That of the picture in a window of 24 lines."""

@@ -23,7 +23,7 @@ from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Opener, Phas
 from consensus_lab.board.branch_rounds import content_of as content_of
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import QUIET
-from consensus_lab.scenarios.folds import WAVES, Fold
+from consensus_lab.scenarios.narration import WAVES, Fold
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.moves import StartHeartbeats

@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import Board, Chip, Grid, Path, Tree
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Poll
 
 Fate = Literal["arrived", "refused", "lost", "flying"]
 

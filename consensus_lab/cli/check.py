@@ -10,15 +10,14 @@ from typing import Any
 
 import click
 
-from consensus_lab.analysis import goals
 from consensus_lab.check import Exploration, Ruling, Unfreezable, explore
-from consensus_lab.check.claims import Always, Claim
+from consensus_lab.check.claims import Always, Claim, Quiescent
 from consensus_lab.check.engine.bounds import FAULTS, MEGABYTE, NETWORKS, TIMERS
 from consensus_lab.check.engine.local_states import NotDeterministic
 from consensus_lab.check.engine.search import ORDERS, Progress
 from consensus_lab.check.engine.select_engine import ENGINES
 from consensus_lab.check.fuzz.counterexample import in_few_lines
-from consensus_lab.check.liveness import FAIRNESS, Eventually, Fairness
+from consensus_lab.check.liveness import FAIRNESS, Eventually, Fairness, everyone_decides
 from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, example
@@ -28,13 +27,14 @@ from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.difference_from_library import first_difference
-from consensus_lab.kernel import Cast
+from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import in_clauses
+from consensus_lab.scenarios.claims import BadClaim, read_claim
 from consensus_lab.scenarios.targets import cast_of, steps_of_target
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim import Impossible, RuleFailed
+from consensus_lab.sim import Impossible, RuleFailed, World
 from consensus_lab.sim.coverage import watching
 
 EXIT_CODES = {
@@ -227,13 +227,56 @@ def claimed(cast: Cast, eventually: str | None, fairness: Fairness, blocked: boo
     if eventually is not None and blocked:
         raise BadInput("--eventually and --blocked do not go together: use one of them")
     if eventually is not None:
-        return goals.eventually(eventually, fairness, cast)
+        return eventually(eventually, fairness, cast)
     if fairness != "message":
         raise BadInput("--fairness needs --eventually")
-    return goals.never_blocked(cast) if blocked else Always(cast.invariants)
+    return never_blocked(cast) if blocked else Always(cast.invariants)
 
 
 def live(progress: Progress) -> str:
     """``123,456 states  98,765 states/s  depth 12  frontier 4,321  87 MB``."""
     figures = f"{progress.distinct:,} states  {progress.speed:,.0f} states/s  depth {progress.depth}"
     return f"{figures}  frontier {progress.frontier:,}  {progress.memory / MEGABYTE:,.0f} MB"
+
+
+# -- goals -------------------------------------------------------------------------------------------------------------
+# Reads the goals of `check --eventually` and `check --blocked`.
+#
+# ``decided`` fits every protocol. Any other goal is a claim as in a scenario, such as ``l1 decided red``.
+
+DECIDED = "decided"
+FORMS = (DECIDED, "NODE decided [VALUE]", "NODE.FIELD = VALUE", "at rest", "not GOAL")
+UNSEEN = ("quiet", "violated", "up", "down")
+"""Words of claims that a search of goals cannot check."""
+
+
+def read_goal(text: str, cast: Cast) -> Invariant:
+    """A goal of this cast. Raises BadInput for another text, and for an unknown node or field."""
+    if text.strip() == DECIDED:
+        return goal_of_all(cast)
+    try:
+        claim = read_claim(text)
+        claim.holds(World.of(cast))
+    except BadClaim as error:
+        raise BadInput(f"--eventually: {error}; or {DECIDED}") from None
+    if set(UNSEEN) & set(text.split()):
+        raise BadInput(f"--eventually {text!r}: a goal is one of {' | '.join(FORMS)}")
+    return Invariant("GOAL", claim.text, lambda view: None if claim.holds(view) else "it is false")
+
+
+def goal_of_all(cast: Cast) -> Invariant:
+    """Every node that is up has decided. Raises BadInput if no node ever decides."""
+    try:
+        return everyone_decides(cast)
+    except ValueError as error:
+        raise BadInput(f"{error}; a goal is one of {' | '.join(FORMS[1:])}") from None
+
+
+def eventually(text: str, fairness: Fairness, cast: Cast) -> Eventually:
+    """Every fair run reaches this goal."""
+    return Eventually(read_goal(text, cast), fairness)
+
+
+def never_blocked(cast: Cast) -> Quiescent:
+    """No node that is up is undecided when nothing more can happen."""
+    return Quiescent((goal_of_all(cast),))

@@ -13,7 +13,7 @@ import click
 
 from consensus_lab.analysis.linting import lint_file
 from consensus_lab.check.lint import CLOCK, DICE, SHARED, Finding
-from consensus_lab.cli.terminal_lines import fitted, paragraphs, terminal_width
+from consensus_lab.cli import fitted, paragraphs, terminal_width
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import LOOK, command_in, without_the_run
 from consensus_lab.grading.lessons import Exercise

@@ -8,10 +8,9 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import example, fail, is_terminal
+from consensus_lab.cli import example, fail, is_terminal, paragraphs
 from consensus_lab.cli.grade_report import added_lines, offer, say
 from consensus_lab.cli.learn_session import LearnSession, converse, how_to_begin, report_once
-from consensus_lab.cli.terminal_lines import paragraphs
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.lessons import course, find_lesson, names_of
 from consensus_lab.grading.packs import name_of_pack, pack

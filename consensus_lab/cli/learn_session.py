@@ -21,6 +21,7 @@ import click
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import Span, draw_picture
+from consensus_lab.cli import broken, in_rows, paragraphs, terminal_width
 from consensus_lab.cli.grade_report import (
     added_lines,
     after_a_stage,
@@ -34,7 +35,6 @@ from consensus_lab.cli.grade_report import (
     verdict_line,
     whole_solution,
 )
-from consensus_lab.cli.terminal_lines import broken, in_rows, paragraphs, terminal_width
 from consensus_lab.grading.choices import choices_in, stories_of, with_choices
 from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.findings import command_in, without_steps, without_the_run

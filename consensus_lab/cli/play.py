@@ -108,7 +108,7 @@ def command(
 
 
 def show_ensemble(attach: str, view: str) -> None:
-    from consensus_lab.tui.live import LiveSession
+    from consensus_lab.tui.session import LiveSession
     from consensus_lab.zookeeper.serve.on_log.following import follow
     from consensus_lab.zookeeper.serve.recordings.following import newest_ensemble
 

@@ -13,17 +13,17 @@ from consensus_lab.cli.arguments import SEED, OutputFile, ScenarioName, coverage
 from consensus_lab.cli.report import list_violations, print_coverage, print_result, print_steps
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.adversaries import under_the_adversary
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, with_nodes
+from consensus_lab.scenarios.claims import FORM as COST_LIMITS
 from consensus_lab.scenarios.claims import FORMS as CLAIMS
 from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.cost_limits import FORM as COST_LIMITS
-from consensus_lab.scenarios.further_requests import note_on_defaults
+from consensus_lab.scenarios.free.further_requests import note_on_defaults
 from consensus_lab.scenarios.scenario import Interrupted, Performance, Scenario
 from consensus_lab.scenarios.script import BEATS, ScriptError
-from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart
+from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart, Stage, Unmet
 from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.sim import Impossible
+from consensus_lab.sim.adversary import Adversary
 from consensus_lab.sim.coverage import watched, watching
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
@@ -168,7 +168,7 @@ def write_outputs(performance: Performance, trace_file: Path | None, json_file: 
     if trace_file:
         write(trace_file, performance.text(trace_file.parent))
     if json_file:
-        from consensus_lab.scenarios.export import export
+        from consensus_lab.scenarios.spacetime import export
 
         beside = replace(performance, header=portable(performance.header, json_file.parent))
         write(json_file, json.dumps(export(beside), indent=1, ensure_ascii=False) + "\n")
@@ -202,3 +202,21 @@ def perform(scenario: Scenario, seed: int | None = None, most: int = MOST_STEPS)
         fail(str(error))
     except Interrupted as stop:
         return stop.performance, str(stop)
+
+
+# -- adversaries -------------------------------------------------------------------------------------------------------
+# Runs the cast of a scenario with an adversary, which picks every step in place of the script.
+
+
+def under_the_adversary(scenario: Scenario, steps: int) -> Scenario:
+    """The same cast for this number of steps without a decision. It fails if the adversary cannot prevent one."""
+
+    def script(stage: Stage) -> None:
+        stage.picker = Adversary(stage.cast)
+        stage.run(steps=steps)
+        if len(stage.steps) < steps:
+            raise Unmet(
+                f"after {len(stage.steps)} steps the adversary can no longer keep two different decisions possible"
+            )
+
+    return replace(scenario, script=script)

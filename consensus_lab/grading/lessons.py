@@ -25,8 +25,7 @@ from consensus_lab.grading.exercise_text import Function, Solution, parse, solut
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, offered
 from consensus_lab.language.sentences import in_paragraphs, language, translated
-from consensus_lab.scenarios.did_you_mean import nearest
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import BadInput, nearest, read_text
 from consensus_lab.scenarios.user_modules import load_module
 
 PACKAGE = Path(consensus_lab.__file__).parent

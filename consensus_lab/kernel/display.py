@@ -14,11 +14,11 @@ Each class describes itself. All of this is optional, and no run depends on it:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from itertools import combinations
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict, Unpack
 
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address, defaults_of
@@ -158,3 +158,22 @@ def _read(thing: Any, name: str) -> tuple[Any, str]:
         return value, brief(value)
     except (Exception, TimeLimit) as error:
         return None, f"✗ {type(error).__name__}"
+
+
+# -- labels ------------------------------------------------------------------------------------------------------------
+# Says how screens show a message, from outside of its class, so that the class holds only what the paper has.
+
+
+class _Looks(TypedDict, total=False):
+    key_fields: tuple[str, ...]  # the fields that stand beside its name
+    on_arrow: Callable[[Any], str]  # its label, if the key fields would be cryptic
+    on_clock: Callable[[Any, Any], str]  # the words for a timer; it also gets the timer's process
+    heartbeat: bool  # a branch folds rounds that have only such messages and timers
+    for_one_slot: bool  # it does not replace an earlier message for another `slot`
+
+
+def shown(*kinds: type, **looks: Unpack[_Looks]) -> None:
+    """Give these classes of messages the attributes that screens read. A class may also define them itself."""
+    for kind in kinds:
+        for name, value in looks.items():
+            setattr(kind, name, value)

@@ -34,7 +34,7 @@ from consensus_lab.net.platforms.processes import start_apart
 from consensus_lab.net.ports import Ports
 from consensus_lab.on_tcp.role_main import network_of
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
-from consensus_lab.scenarios.free_run import is_finished
+from consensus_lab.scenarios.targets import is_finished
 from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.sim.world import lacks

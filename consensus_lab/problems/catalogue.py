@@ -9,8 +9,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.problems import commit, foundations, paxos, zab
 from consensus_lab.problems.problem import UNEVEN, Problem
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of, descriptors
-from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.scenarios.user_files import suggest
 
 Kind = Callable[[Random], Problem | None]
 """Draws a problem, or None if the run has turned out dull. Its docstring is the title."""

@@ -21,7 +21,7 @@ own_steps: ContextVar[Callable[[], tuple[int, str] | None]] = ContextVar("own_st
 """A case that runs one node without a `World` gives the number and text of its step here. It ends where it fails."""
 
 
-class Call(NamedTuple):
+class RuleCall(NamedTuple):
     node: str
     step: int
     rule: str
@@ -67,10 +67,10 @@ def debugged(
         with breakpoints(lambda frame: _stop(frame, terminal)):
             if is_own is None:
                 return play()
-            calls: list[Call] = []
+            calls: list[RuleCall] = []
 
             def count(frame: FrameType) -> None:
-                calls.append(Call(node_of(frame), _step_of(frame)[0], frame.f_code.co_name))
+                calls.append(RuleCall(node_of(frame), _step_of(frame)[0], frame.f_code.co_name))
 
             with unnoticed():
                 run = _watched(play, is_own, count)
@@ -87,7 +87,7 @@ def debugged(
         time_limit.in_debugger, Printed.echo = False, None
 
 
-def _explain(calls: list[Call], stop: Call, wanted: int | None) -> None:
+def _explain(calls: list[RuleCall], stop: RuleCall, wanted: int | None) -> None:
     """The last rule is often innocent, so name those before it. Say so if the stop is not where it was `wanted`."""
     earlier = {c.step: c.rule for c in reversed(calls) if c.node and c.node == stop.node and 0 < c.step < stop.step}
     if wanted is None and earlier:

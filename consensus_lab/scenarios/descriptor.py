@@ -18,8 +18,7 @@ from typing import Any, get_args, get_origin
 from consensus_lab.installation import PROTOCOLS, file_of, offered
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import SHIPPED, cast_words
-from consensus_lab.scenarios.did_you_mean import suggest
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
 from consensus_lab.scenarios.user_modules import load_module
 
 FILE = "protocol.toml"

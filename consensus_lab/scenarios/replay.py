@@ -16,9 +16,9 @@ from consensus_lab.kernel.notation import parts_of, same_values
 from consensus_lab.kernel.trace import BadText, Record, StepLine, read
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.scenarios.catalogue import make_cast, words_of
-from consensus_lab.scenarios.export import JSON_FORMAT, read_export
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage, switched_on
+from consensus_lab.scenarios.spacetime import JSON_FORMAT, read_export
 from consensus_lab.scenarios.user_files import BadCast, BadInput, decoded, read_text
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace

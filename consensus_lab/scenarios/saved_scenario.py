@@ -10,7 +10,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.escaping import one_line
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
-from consensus_lab.scenarios.folds import Fold
+from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.user_files import BadInput

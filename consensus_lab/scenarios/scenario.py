@@ -20,8 +20,7 @@ from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_name, scenario_path, words_of
 from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.folds import Fold
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Fold, Poll
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit

@@ -26,15 +26,12 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.typed_text import key_of, plain, prose
-from consensus_lab.scenarios import folds
-from consensus_lab.scenarios.catalogue import make_cast
-from consensus_lab.scenarios.claims import BadClaim, read_claim
-from consensus_lab.scenarios.cost_limits import read_cost_limit
-from consensus_lab.scenarios.did_you_mean import nearest
-from consensus_lab.scenarios.polls import FORM, BadPoll, read_poll
-from consensus_lab.scenarios.roles import protocol_with
+from consensus_lab.scenarios import narration
+from consensus_lab.scenarios.catalogue import make_cast, protocol_with
+from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
+from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
 from consensus_lab.scenarios.script_runner import Stage, Unmet
-from consensus_lab.scenarios.user_files import BadCast, BadInput, whole_number
+from consensus_lab.scenarios.user_files import BadCast, BadInput, nearest, whole_number
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.conditions import CALM, BadConditions, Conditions, read_conditions
@@ -54,7 +51,7 @@ BEATS = {
     "run": "run [COUNT | for SECONDS s | until CLAIM]",
     "expect": "expect CLAIM",
     "ask": FORM,
-    **folds.FORMS,
+    **narration.FORMS,
     **USAGE,
 }
 """How a step is written, by its first word. The help of `consensus-lab run` shows them all."""
@@ -111,7 +108,7 @@ def _play(text: str, stage: Stage) -> None:
         stage.expect(text.removeprefix("expect "))
     elif text.startswith("ask "):
         stage.ask(text.removeprefix("ask "))
-    elif verb in folds.FORMS:
+    elif verb in narration.FORMS:
         getattr(stage, verb)(*filter(None, [rest]))
     else:
         stage.take(text)
@@ -172,7 +169,7 @@ def _check(beat: Beat, where: str) -> None:
     run = RUN.fullmatch(text)
     claim = run["until"] if run else text.removeprefix("expect ") if verb == "expect" else None
     if claim is None:
-        is_fold = folds.is_well_formed(verb, text.partition(" ")[2])
+        is_fold = narration.is_well_formed(verb, text.partition(" ")[2])
         if run or is_fold or text.startswith(">") or (verb in USAGE and verb != text):
             return
         raise ScriptError(where, beat.number, f"cannot read {cited(text)}: {_how_written(verb)}")

@@ -8,10 +8,8 @@ from dataclasses import dataclass, field
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.scenarios.claims import Claim, read_claim
-from consensus_lab.scenarios.cost_limits import read_cost_limit
-from consensus_lab.scenarios.folds import DETAILS, Fold
-from consensus_lab.scenarios.polls import Poll, read_poll
+from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
+from consensus_lab.scenarios.narration import DETAILS, Fold, Poll, read_poll
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched

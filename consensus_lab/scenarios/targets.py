@@ -21,23 +21,27 @@ from typing import Any
 from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import quoted
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.scenarios.catalogue import (
     INTERFACES,
     RECIPE,
     NoScenario,
+    Playing,
     all_protocols,
     make_cast,
+    part_of,
     protocol,
     protocols,
     scenario_path,
 )
-from consensus_lab.scenarios.free_run import free_run
+from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
-from consensus_lab.scenarios.roles import Playing, part_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
+from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in
-from consensus_lab.sim import WorldTrace
+from consensus_lab.sim import World, WorldTrace
+from consensus_lab.sim.pickers import Picker
 
 Parameters = Iterable[tuple[str, str]]
 
@@ -169,3 +173,47 @@ def with_defaults(name: str, parameters: Parameters, *, search: bool = False) ->
     given = dict(parameters := tuple(parameters))
     yield from parameters
     yield from ((word, text) for word, text in usual if word not in given)
+
+
+# -- free run ----------------------------------------------------------------------------------------------------------
+# A run without a script and without faults, until there is nothing left to decide. It shows any cast at work.
+
+MOST_STEPS = 200
+"""The run ends after this many steps even if nothing was decided: some protocols go on for ever."""
+MOMENT = MICROSECOND // 2
+"""Half a second of virtual time."""
+
+
+def free_run(name: str, cast: Cast) -> Scenario:
+    """The scenario in which this cast runs by itself."""
+    return Scenario(f"{cast.protocol} without faults", cast, _run, name=name)
+
+
+def _run(stage: Stage) -> None:
+    while not is_finished(stage.world, stage.picker) and stage.picker.pick(stage.world) is not None:
+        if len(stage.steps) >= MOST_STEPS:
+            stage.cut_short()
+            return
+        stage.run(steps=1)
+
+
+def is_finished(world: World, picker: Picker) -> bool:
+    """Whether all is decided, and nothing more follows soon. A service may send heartbeats for ever."""
+    cast = world.cast
+    if cast.service and cast.requests and cast.eventually:
+        return world.at_rest and not open_goals(world)
+    return _all_is_decided(world) and not _is_pausing(world, picker)
+
+
+def _all_is_decided(world: World) -> bool:
+    """When nothing can happen any more, all requests are done. An election has no requests, and pauses before its end.
+    There all nodes must decide.
+    """
+    everybody = {decision.node for decision in world.decisions} >= world.machines.keys()
+    return world.at_rest and (everybody or bool(world.cast.requests))
+
+
+def _is_pausing(world: World, picker: Picker) -> bool:
+    """Whether the next step follows within a moment."""
+    pick = picker.pick(world)
+    return pick is not None and (pick.at or world.now) < world.now + MOMENT

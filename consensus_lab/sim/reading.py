@@ -1,6 +1,6 @@
 """Read a choice from text, in a given world: ``deliver c -> p1 VoteRequest(T1)``, ``crash p1 torn``.
 
-A message may be written in full or in a short form (`kernel.short_forms`), if only one message there fits it. So traces
+A message may be written in full or in a short form (`kernel.notation`), if only one message there fits it. So traces
 and scenarios survive a change of a message's fields. Of several that fit, ``oldest Vote`` and ``newest Vote`` name one.
 """
 
@@ -13,8 +13,7 @@ from typing import Any
 
 from consensus_lab.kernel import Links
 from consensus_lab.kernel.message import unchanging
-from consensus_lab.kernel.notation import Vocabulary, parse, render, same_values
-from consensus_lab.kernel.short_forms import means
+from consensus_lab.kernel.notation import Vocabulary, means, parse, render, same_values
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.faults import (
     Crash,

@@ -8,10 +8,9 @@ from pathlib import Path
 
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.build import build
+from consensus_lab.site.build import Addresses, build
 from consensus_lab.site.handouts import own_lessons
 from consensus_lab.site.publishing.repository import known_address
-from consensus_lab.site.settings import Addresses
 
 
 def main(arguments: list[str]) -> int:

@@ -17,9 +17,9 @@ from consensus_lab.board.svg.footer import draw_mark
 from consensus_lab.board.svg.shapes import rules, variables
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.sources import BuildFailed
 
 FOLDER = "figures"

@@ -14,7 +14,6 @@ from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import with_numbers
 from consensus_lab.site.figures import anchor
-from consensus_lab.site.guides import FENCED, whole_handout
 from consensus_lab.site.lectures import with_lectures
 from consensus_lab.site.page_frame import OPENING
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, with_entry
@@ -167,3 +166,40 @@ def hints(lesson: Lesson) -> str:
             indented = "".join(f"    {line}\n" if line else "\n" for line in body.strip().splitlines())
             parts.append(f'??? tip "{title.strip()}"\n\n{indented}')
     return "\n".join(parts)
+
+
+# -- guides ------------------------------------------------------------------------------------------------------------
+# The further handouts of a project, such as a guide through Raft, as sections of the project's page.
+
+FENCED = re.compile(r"(^```.*?^```$)", re.MULTILINE | re.DOTALL)
+HEADING = re.compile(r"^(?P<level>#+) (?P<title>.+?)(?: \{#(?P<anchor>[\w-]+)\})?$", re.MULTILINE)
+LINK = re.compile(r"\]\((?P<file>[\w-]*)(?:(?:\.zh)?\.md)?(?:#(?P<anchor>[\w-]+))?\)")
+
+
+def whole_handout(lesson: Lesson) -> str:
+    """The README, and below it each guide. Links from one file to another become links within the page."""
+    names = [name.removesuffix(".md") for name in lesson.guides if name.count(".") == 1]
+    if not names:
+        return lesson.read(lesson.in_my_language("README.md"))
+    return "\n\n".join(_section(lesson, name, names) for name in ("README", *names))
+
+
+def _section(lesson: Lesson, name: str, guides: list[str]) -> str:
+    """The anchors of a guide begin with its name, because two guides have the same headings."""
+
+    def heading(found: re.Match[str]) -> str:
+        own = found["anchor"] or re.sub(r"[\s-]+", "-", re.sub(r"[^\w\s-]", "", found["title"].lower()))
+        return f"#{found['level']} {found['title']} {{#{_anchor(name, '' if found['level'] == '#' else own)}}}"
+
+    def link(found: re.Match[str]) -> str:
+        file = found["file"] or name
+        return f"](#{_anchor(file, found['anchor'] or '')})" if file in (*guides, "README") else found[0]
+
+    parts = FENCED.split(lesson.read(lesson.in_my_language(f"{name}.md")))
+    prose = [LINK.sub(link, part) for part in parts[::2]]
+    parts[::2] = prose if name == "README" else [HEADING.sub(heading, part) for part in prose]
+    return "".join(parts).strip("\n")
+
+
+def _anchor(file: str, anchor: str) -> str:
+    return anchor if file == "README" else "-".join(filter(None, ["guide", file, anchor]))

@@ -16,11 +16,10 @@ from consensus_lab.board.svg.export import export_deck
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.descriptor import PACKAGE
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.free.boards import free_boards, size_of
-from consensus_lab.site.descriptions import described
+from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, performed, playground
-from consensus_lab.site.sources import BuildFailed, with_entry
+from consensus_lab.site.sources import BuildFailed, described, with_entry
 
 
 def page_of(name: str) -> str:

@@ -7,30 +7,47 @@ import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.descriptions import described
-from consensus_lab.site.dial_figures import dial_figure, dial_files
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import FOLDER, figure, figure_files, legend_script, playground, scenario_list
 from consensus_lab.site.handouts import handout_titles
 from consensus_lab.site.home import cluster_figure, cluster_files, path_map
 from consensus_lab.site.page_frame import framed
-from consensus_lab.site.promises import history_figure, invariant_list, judged_history
 from consensus_lab.site.recordings import recorded
 from consensus_lab.site.reference import api_reference, cast_list, command_list, kernel_reference, public_names
-from consensus_lab.site.shell_figure import shell_figure
-from consensus_lab.site.sources import BuildFailed, body_of, with_entry
-from consensus_lab.site.statechart import statechart
+from consensus_lab.site.sources import BuildFailed, body_of, described, with_entry
+from consensus_lab.site.statechart import statechart, transition_table
 from consensus_lab.site.tables.concurrency import concurrency_table
 from consensus_lab.site.tables.contrast import contrast_table
 from consensus_lab.site.tables.costs import cost_table
-from consensus_lab.site.tables.transitions import transition_table
+from consensus_lab.site.tables.invariants import history_figure, invariant_list, judged_history
+from consensus_lab.site.widgets._figures import widget_figure, widget_files
+
+# -- shell figure ------------------------------------------------------------------------------------------------------
+# The figure of the chapter on the tree: a shell beside the live tree. `player/shell.js` makes it work.
+
+
+def shell_figure(name: str) -> str:
+    """Without JavaScript it says how to get the same shell in a terminal."""
+    if name != "tree":
+        raise BuildFailed(f"the only shell is 'tree', not {name!r}")
+    instead = tr("With JavaScript you can type commands here. In a terminal, use {command}.", command="zk shell")
+    return (
+        '<figure class="shell" id="shell-tree">\n'
+        f"<figcaption><strong>{tr('A shell beside the live tree')}{tr('.')}</strong></figcaption>\n"
+        f"<tree-shell data-search-exclude><p>{instead}</p></tree-shell>\n</figure>"
+    )
+
+
+# -- pages -------------------------------------------------------------------------------------------------------------
 
 MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
 
 KINDS: Mapping[str, Callable[..., str]] = {
     "trace": figure,  # PROTOCOL/SCENARIO [FIELD that is shown as held]
-    "dial": dial_figure,  # the NAME of a module in `dials`
+    "widget": widget_figure,  # the NAME of a module in `widgets`
+    "dial": widget_figure,  # its name in version 0.4.0
     "scenarios": scenario_list,  # PROTOCOL
     "history": history_figure,  # a history's FILE beside the pages, or PROTOCOL/SCENARIO
     "history-by-models": judged_history,  # a history's FILE beside the pages
@@ -108,8 +125,8 @@ def files_for(text: str) -> dict[str, str]:
     for found in MARKER.finditer(text):
         if found["kind"] in ("trace", "playground"):
             files |= figure_files(*found["arguments"].split())
-        elif found["kind"] == "dial":
-            files |= dial_files(found["arguments"])
+        elif found["kind"] in ("widget", "dial"):
+            files |= widget_files(found["arguments"])
         elif found["kind"] == "cluster":
             files |= cluster_files()
     return files

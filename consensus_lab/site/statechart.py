@@ -2,17 +2,27 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+import inspect
+from collections import Counter, defaultdict
 from collections.abc import Iterator
+from enum import Enum
+from functools import cache
 from html import escape
 from typing import Any, NamedTuple
 
 import networkx as nx
 
-from consensus_lab.language.sentences import tr
-from consensus_lab.sim.coverage import state_name
-from consensus_lab.site.behaviour import Seen, behaviour, class_named
-from consensus_lab.site.tables.transitions import rank
+from consensus_lab.grading.choices import markdown_table
+from consensus_lab.kernel import Address, Cast, Process, Recovered, Start
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.catalogue import protocol, scenario_files
+from consensus_lab.sim import Recover, World, WorldStep
+from consensus_lab.sim.conditions import STORMY
+from consensus_lab.sim.coverage import received_by, state_name
+from consensus_lab.sim.machine import booted
+from consensus_lab.sim.pickers import Seeded, play
+from consensus_lab.site.figures import performed
+from consensus_lab.site.sources import BuildFailed
 
 # Lengths are in units of the drawing.
 COLUMN, ROW = 225, 150  # from the middle of one box to the next
@@ -164,3 +174,151 @@ def _box(state: Any, at: Place) -> str:
     corner = f'x="{at.x - WIDTH / 2:g}" y="{at.y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" rx="{CORNER}"'
     label = f'<text class="chart-state" x="{at.x:g}" y="{at.y + BASELINE:g}">{escape(state_name(state))}</text>'
     return f'<g><rect class="chart-box" {corner}/>{label}</g>'
+
+
+# -- behaviour ---------------------------------------------------------------------------------------------------------
+# What a protocol was seen doing: its scenarios and seeded storms are played, and every rule that ran is written down.
+#
+# So a diagram drawn from it shows behaviour, not intention, and is never stale. It knows no protocol: a process counts
+# if its rules say ``when=``, that is, if it has a state.
+
+STORMS = 220  # shared evenly among the casts that a protocol's scenarios have
+STORM_STEPS = 300
+STORMED = 6  # nodes at most: more of them do nothing that fewer do not, and take long over it
+
+
+class Transition(NamedTuple):
+    """In `state`, upon a message of `kind`, `rule` ran and left the process in `after`; no rule: it was ignored."""
+
+    state: Any
+    kind: type
+    rule: str
+    after: Any
+
+
+Seen = Counter[Transition]
+
+
+@cache
+def behaviour(name: str) -> dict[type[Process], Seen]:
+    """Every transition of every class of a protocol, with how often it was seen."""
+    seen: dict[type[Process], Seen] = {}
+    for start, steps in runs(name):
+        for process, transition in observed(start, steps):
+            seen.setdefault(process, Counter())[transition] += 1
+    return seen
+
+
+def runs(name: str) -> Iterator[tuple[World, tuple[WorldStep, ...]]]:
+    """Each scenario, and storms over each cast that a scenario has."""
+    protocol(name)
+    casts: dict[str, Cast] = {}
+    for each in scenario_files():
+        if each.startswith(f"{name}/"):
+            performance = performed(each)
+            casts[str(performance.header.cast)] = performance.start.cast
+            yield performance.start, performance.trace
+    for cast in casts.values():
+        storms = STORMS // len(casts) if len(cast.addresses) <= STORMED else 0
+        for seed in range(storms):
+            start = World.of(cast)
+            yield start, play(start, Seeded(seed, STORMY), steps=STORM_STEPS)
+
+
+def observed(start: World, steps: tuple[WorldStep, ...]) -> Iterator[tuple[type[Process], Transition]]:
+    """What each step of one run says about the rules of the node that acted."""
+    for address, process in start.processes.items():
+        if process.hears(Start):
+            fresh = start.cast.fresh(address)
+            yield type(process), _transition(fresh, Start(), process)
+    before = start
+    for step in steps:
+        yield from _acted(before, step)
+        before = step.world
+
+
+def _acted(before: World, step: WorldStep) -> Iterator[tuple[type[Process], Transition]]:
+    choice, actor = step.choice, step.choice.actor
+    if actor is None or actor not in step.world.processes:
+        return
+    if isinstance(choice, Recover):
+        earlier, heard = restored(before, actor), Recovered()
+    elif choice.verb in ("deliver", "fire", "submit"):
+        earlier, heard = before.processes[actor], received_by(choice)
+    else:
+        return
+    yield type(earlier), _transition(earlier, heard, step.world.processes[actor])
+
+
+def restored(world: World, address: Address) -> Process:
+    """What the journal alone makes of a process, before it hears that it has recovered."""
+    return booted(address, world.cast.fresh(address), world.machines[address].disk.records).process
+
+
+def _transition(before: Process, heard: Any, after: Process) -> Transition:
+    rule = before.rule_for(heard)
+    return Transition(before.state, type(heard), rule.method if rule else "", after.state)
+
+
+def class_named(name: str, class_name: str) -> type[Process]:
+    """A class that was seen playing. Raises BuildFailed when none of that name was."""
+    known = {process.__name__: process for process in behaviour(name)}
+    if class_name not in known:
+        raise BuildFailed(f"nobody plays {class_name} in {name}; there are {', '.join(sorted(known))}")
+    return known[class_name]
+
+
+# -- transitions -------------------------------------------------------------------------------------------------------
+# The rules of one class as a table: state × message → rule → next state, as they were seen.
+
+HEADINGS = ("In state", "upon", "it runs", "and is then", "What the rule says of itself")
+
+
+def transition_table(name: str, class_name: str) -> str:
+    """Every rule of a class with the states in which it ran; below, what was ignored and what no play has reached."""
+    process = class_named(name, class_name)
+    seen = behaviour(name)[process]
+    lines = [markdown_table([list(map(tr, HEADINGS))]), *_rows(process, seen)]
+    ignored, missing = _ignored(seen), unreached(process, seen)
+    if ignored:
+        lines += ["", tr("Heard and ignored, having no rule there: {messages}.", messages=ignored)]
+    if missing:
+        lines += ["", tr("Written but not reached by any play: {rules}.", rules="; ".join(missing))]
+    return "\n".join(lines)
+
+
+def unreached(process: type[Process], seen: Seen) -> list[str]:
+    """The pairs of state and message for which there is a rule that never ran."""
+    ran = {(t.state, t.kind) for t in seen}
+    return [
+        f"{rule.kind.__name__} in {state_name(state)} ({rule.method})"
+        for rule in process.RULES
+        for state in rule.when
+        if (state, rule.kind) not in ran
+    ]
+
+
+def _rows(process: type[Process], seen: Seen) -> Iterator[str]:
+    cells: dict[tuple[Any, type, str], list[Any]] = defaultdict(list)
+    for t in sorted((t for t in seen if t.rule), key=lambda t: (rank(t.state), t.kind.__name__, rank(t.after))):
+        cells[t.state, t.kind, t.rule].append(t.after)
+    last = None
+    for (state, kind, rule), after in cells.items():
+        first = f"**{state_name(state)}**" if state != last else ""
+        says = (inspect.getdoc(getattr(process, rule)) or "").split("\n")[0]
+        following = tr(" or ").join(map(state_name, after))
+        yield f"| {first} | {kind.__name__} | `{rule}` | {following} | {translated(says)} |"
+        last = state
+
+
+def _ignored(seen: Seen) -> str:
+    pairs = sorted({(rank(t.state), t.kind.__name__, state_name(t.state)) for t in seen if not t.rule})
+    by_kind: dict[str, list[str]] = defaultdict(list)
+    for _, kind, state in pairs:
+        by_kind[kind].append(state)
+    return "; ".join(f"{kind} in {', '.join(states)}" for kind, states in sorted(by_kind.items()))
+
+
+def rank(state: Any) -> int:
+    """The place of a state in its enumeration."""
+    return list(type(state)).index(state) if isinstance(state, Enum) else 0

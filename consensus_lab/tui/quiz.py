@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Poll
 
 if TYPE_CHECKING:
     from consensus_lab.tui.session import Session

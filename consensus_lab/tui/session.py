@@ -7,7 +7,7 @@ that never end are stopped.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
 
@@ -19,11 +19,11 @@ from consensus_lab.kernel.trace import StepLine
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name, with_the_start
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Poll
 from consensus_lab.scenarios.replay import change_in
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World, WorldStep
-from consensus_lab.sim.pickers import Diverged, Picker
+from consensus_lab.sim.pickers import Diverged, Picker, Seeded
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.world import Pick
 from consensus_lab.tui.describe import branch_name, describe_error
@@ -424,3 +424,64 @@ class Branch:
         """Another history that begins with the first `at` steps of this one."""
         left = at if self.left is None else min(at, self.left)
         return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left, self.start)
+
+
+# -- live --------------------------------------------------------------------------------------------------------------
+# A session that follows a run which still goes on elsewhere. Its main branch grows; the viewer's own steps fork.
+
+
+class LiveSession(Session):
+    """`news` returns the steps that have come since it was last asked, and `goes_on` whether more may come."""
+
+    def __init__(
+        self,
+        start: World,
+        news: Callable[[], Sequence[WorldStep]],
+        captions: Mapping[int, list[str]],
+        title: str,
+        goes_on: Callable[[], bool] = lambda: True,
+    ) -> None:
+        super().__init__(start, Seeded(1), name=f"{start.cast.protocol}/live", title=title)
+        self.captions, self.telling = captions, Telling(captions=captions)  # there will be more
+        self._news, self.goes_on = news, goes_on
+        self.grow()
+
+    def grow(self) -> bool:
+        """Add what is new. A viewer who is at the end stays there. Returns whether there was anything."""
+        at_the_end, splits = self._is_at_the_end, len(self.telling.splits)
+        news = self._news()
+        self.branches[0].steps.extend(news)
+        if at_the_end and news:
+            self.goto(len(self.steps))
+        return bool(news) or len(self.telling.splits) > splits  # a partition of real servers is no step
+
+    @property
+    def sign(self) -> str:
+        """Whether what is in sight is live. Empty on a branch of the viewer's own."""
+        if self.branch is not self.branches[0]:
+            return ""
+        if not self.goes_on():
+            return tr("has ended")
+        return tr("● live") if self._is_at_the_end else tr("○ the past · end: live")
+
+    @property
+    def present(self) -> str:
+        """Why there is no next step."""
+        if self.goes_on():
+            return tr("This is the present: the next step is shown as soon as it happens.")
+        return tr("This is the end: no server runs any more.")
+
+    @property
+    def _is_at_the_end(self) -> bool:
+        return self.branch is self.branches[0] and self.cursor == len(self.steps)
+
+    def _step_after(self, cursor: int, world: World) -> WorldStep | None:
+        if self.branch is self.branches[0] and cursor == len(self.steps):
+            self.notice = self.present
+            return None
+        return super()._step_after(cursor, world)
+
+    def take(self, choice: Choice, at: int | None = None) -> bool:
+        if self._is_at_the_end:
+            return self._append(self.branch.fork(self.cursor, branch_name(choice)), Pick(choice, at))
+        return super().take(choice, at)

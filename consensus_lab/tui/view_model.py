@@ -32,11 +32,10 @@ from consensus_lab.sim import (
 )
 from consensus_lab.sim.machine import Machine, booted
 from consensus_lab.sim.moves import OfEnvelope
-from consensus_lab.tui.describe import role
+from consensus_lab.tui.describe import Fold, role
 from consensus_lab.tui.labels import Labels
 from consensus_lab.tui.next_steps import NextStep, next_steps
 from consensus_lab.tui.session import Session
-from consensus_lab.tui.state_tree import Fold
 from consensus_lab.tui.stops import Stop
 
 SPEEDS = (0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 32.0)

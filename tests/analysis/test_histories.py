@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from consensus_lab.analysis.histories import Answer, Call, history_of, read_key_value
+from consensus_lab.analysis.histories import Answer, CallForm, history_of, read_key_value
 from consensus_lab.check.linearizability import HistoryRuling, Recorder, judge
 from consensus_lab.check.linearizability.models import KeyValue, Register
 from consensus_lab.cli import main
@@ -76,12 +76,12 @@ class Store(Process):
         self.value = record.value
 
 
-def read(said: Any) -> Call | Answer | None:
+def read(said: Any) -> CallForm | Answer | None:
     match said:
         case Write(number, value):
-            return Call(number, f"c{number}", "write", (value,))
+            return CallForm(number, f"c{number}", "write", (value,))
         case Read(number):
-            return Call(number, f"c{number}", "read")
+            return CallForm(number, f"c{number}", "read")
         case Done(number, value):
             return Answer(number, value)
     return None
@@ -173,7 +173,7 @@ def test_a_run_on_real_processes_is_recorded_as_its_clients_see_it() -> None:
         for operation in calls:
             for client in ("c1", "c2"):
                 call = read_key_value(words.Invoked(words.Request(client, 1, operation)))
-                assert isinstance(call, Call)
+                assert isinstance(call, CallForm)
                 recorder.called(client, call.verb, *call.arguments)
                 cluster.submit(client, words.Call(operation))
             cluster.wait_for(all_answered, "both clients are answered")

@@ -2,7 +2,7 @@
 
 from click import style, unstyle
 
-from consensus_lab.cli.terminal_lines import broken, in_rows, joined
+from consensus_lab.cli import broken, in_rows, joined
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.line_breaks import columns
 

@@ -2,7 +2,7 @@
 
 from itertools import product
 
-from consensus_lab.site.dials.disk import (
+from consensus_lab.site.widgets.disk import (
     fuzzy_snapshot,
     lone_start,
     member_start,

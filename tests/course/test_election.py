@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.site.dials import who_wins
-from consensus_lab.site.dials._runs import played
+from consensus_lab.site.widgets._runs import played
+from consensus_lab.site.widgets.protocols import who_wins
 
 COURSE = Path(__file__).parents[2] / "site"
 PAGES = [(COURSE / folder / "election.md").read_text("utf-8") for folder in ("pages", "zh")]

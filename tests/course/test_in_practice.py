@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from consensus_lab.site.dials.still_listed import run
+from consensus_lab.site.widgets.still_listed import run
 from consensus_lab.zookeeper.client import ConnectionLoss
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.locks import Lock

@@ -1,6 +1,6 @@
 """The chapter on the client says what the client does."""
 
-from consensus_lab.site.dials import host_ring, session_start
+from consensus_lab.site.widgets import host_ring, session_start
 from tests.course.printed_examples import check_examples
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.site.dials import request_bytes, stream_cuts
+from consensus_lab.site.widgets import request_bytes, stream_cuts
 from tests.site.browser.asking import END, START, ask, changed, offered, opened, run_of, searched, source
 
 TESTS = Path(__file__).parents[1]
@@ -51,7 +51,7 @@ paxos | Try to get blue chosen | only_two_promises_can_miss_a_chosen_value
 services | Move the moment of the change | a_change_between_two_reads_tears_the_configuration
 sessions | Make the network cut longer | only_a_paused_client_believes_in_a_session_that_is_over
 sessions | Choose a cut of 8 seconds | the_endings_of_an_outage
-transactions | Move the level | the_table_and_the_dial_show_the_anomalies_that_can_happen
+transactions | Move the level | the_table_and_the_widget_show_the_anomalies_that_can_happen
 transactions | at the start of a figure above | each_figure_of_transactions_gets_the_verdict_of_its_level
 tree | Type these commands in order | the_commands_to_try_answer_and_change_what_the_page_says
 two-phase-commit | Replace every `ctx.force` with `ctx.append` | without_forced_writes_a_crash_breaks_two_phase_commit

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.site.dials.lock_line import events_in, worlds
+from consensus_lab.site.widgets.lock_line import events_in, worlds
 from consensus_lab.zookeeper.simulation.board.reading import now, server_of
 from tests.course.recipe_pages import LANGUAGES, assert_says, printed_by_example
 

@@ -6,7 +6,7 @@ from consensus_lab.protocols.multi_paxos.messages import in_short
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.dials import log_hole
+from consensus_lab.site.widgets.protocols import log_hole
 
 PAGE = (SOURCES / "pages" / "multi-paxos.md").read_text("utf-8")
 
@@ -14,11 +14,11 @@ PAGE = (SOURCES / "pages" / "multi-paxos.md").read_text("utf-8")
 def test_every_story_is_a_figure_and_most_are_folded():
     stories = {name for name in scenario_files() if name.startswith("multi-paxos/")}
     assert set(re.findall(r"<!-- trace: (\S+)", PAGE)) == stories
-    assert len(re.findall(r"<!-- (?:trace|dial):", PAGE.partition("<details")[0])) <= 9
+    assert len(re.findall(r"<!-- (?:trace|widget):", PAGE.partition("<details")[0])) <= 9
 
 
 def test_only_a_no_op_copes_with_every_hole():
-    rules, slots = (control.values for control in log_hole.dial().controls)
+    rules, slots = (control.values for control in log_hole.widget().controls)
     verdicts = [" ".join(log_hole.show(rule, lost).sentence[:5] for lost in slots) for rule in rules]
     assert verdicts == ["Stuck Stuck Stuck Every", "Wrong Wrong Wrong Every", "Every Every Every Every"]
 

@@ -11,7 +11,7 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.chapters import PATHS, chapters, map_entries
-from consensus_lab.site.generators import pages_in
+from consensus_lab.site.edition import pages_in
 from consensus_lab.site.handouts import handout_pages, number_of, with_menu
 from consensus_lab.site.page_frame import lessons_of
 from consensus_lab.site.sources import metadata_of

@@ -14,7 +14,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Deliver
 from consensus_lab.sim.pickers import Seeded
-from consensus_lab.site.dials import two_quorums
+from consensus_lab.site.widgets.protocols import two_quorums
 
 COURSE = Path(__file__).parents[2] / "site"
 PAGES = [(COURSE / folder / "paxos.md").read_text("utf-8") for folder in ("pages", "zh")]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.site.dials.consumer_crash import TIMES, sent_in, worlds
+from consensus_lab.site.widgets.consumer_crash import TIMES, sent_in, worlds
 from tests.course.recipe_pages import LANGUAGES, assert_says, printed_by_example, text_of
 
 PAGE = "queues-and-barriers"

@@ -4,7 +4,7 @@ import pytest
 
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver
-from consensus_lab.site.dials.torn_configuration import NEW, OLD, run
+from consensus_lab.site.widgets.torn_configuration import NEW, OLD, run
 from consensus_lab.zookeeper.simulation.messages import Multi
 from tests.course.recipe_pages import LANGUAGES, assert_says, printed_by_example
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from consensus_lab.site.dials import outage
+from consensus_lab.site.widgets import outage
 from consensus_lab.zookeeper.client import KeeperState
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.settings import Settings

@@ -4,8 +4,8 @@ from itertools import product
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.site.dials import keeper_states
-from consensus_lab.site.dials.which_events import CHANGES, WATCHES, events
+from consensus_lab.site.widgets import keeper_states
+from consensus_lab.site.widgets.which_events import CHANGES, WATCHES, events
 from tests.course.printed_examples import check_examples
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.site.dials import servers_down, takeover
+from consensus_lab.site.widgets import servers_down, takeover
 from consensus_lab.zookeeper.simulation.board.reading import server_of
 from tests.course.printed_examples import check_examples
 

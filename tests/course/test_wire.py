@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from consensus_lab.site.dials import request_bytes, special_frames, stream_cuts
+from consensus_lab.site.widgets import request_bytes, special_frames, stream_cuts
 from consensus_lab.zookeeper.client import operations
 from tests.conftest import missing, needs
 from tests.course.printed_examples import both, check_examples, says

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.protocols import zab
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.site.dials import catch_up, commit_rule
+from consensus_lab.site.widgets.protocols import catch_up, commit_rule
 
 COURSE = Path(__file__).parents[2] / "site"
 

@@ -1,6 +1,6 @@
 """The chapter on the server says what the server does."""
 
-from consensus_lab.site.dials import ensemble_chain, session_ids
+from consensus_lab.site.widgets import ensemble_chain, session_ids
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue
 from tests.course.printed_examples import check_examples, says
 
@@ -16,7 +16,7 @@ def test_the_table_of_buckets_is_what_the_tracker_computes():
 
 
 def test_the_leader_applies_at_step_5_and_the_follower_at_step_6():
-    show = ensemble_chain.dial().show
+    show = ensemble_chain.widget().show
     cells = {step: show(step).picture.body.cells for step in (4, 5, 6)}
     assert cells[4]["Sync", "n3"].text == "on disk"
     applied = [{node for row, node in each if row == "Final"} for each in cells.values()]

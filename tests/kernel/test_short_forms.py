@@ -2,8 +2,7 @@
 
 import pytest
 
-from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.short_forms import means
+from consensus_lab.kernel.notation import means, render
 from consensus_lab.protocols.paxos.messages import Ballot, Promise
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit, Prepared
 from consensus_lab.protocols.two_phase_commit.participant import State

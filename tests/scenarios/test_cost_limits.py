@@ -3,8 +3,7 @@
 import pytest
 
 from consensus_lab.protocols.two_phase_commit import cast
-from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.cost_limits import read_cost_limit
+from consensus_lab.scenarios.claims import BadClaim, read_cost_limit
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.sim.pickers import Seeded

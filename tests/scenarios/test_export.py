@@ -4,10 +4,9 @@ from dataclasses import dataclass
 
 from consensus_lab.kernel import Cast, Context, Process, Start, upon
 from consensus_lab.protocols.two_phase_commit.messages import Begin, Yes
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.scenarios.spacetime import SpaceTime
+from consensus_lab.scenarios.spacetime import SpaceTime, export
 
 
 @dataclass

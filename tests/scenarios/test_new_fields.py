@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.kernel import message
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.short_forms import means
+from consensus_lab.kernel.notation import means
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import MalformedError
 from consensus_lab.scenarios.replay import Replayed, load_trace, replay

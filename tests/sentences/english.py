@@ -26,7 +26,7 @@ from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.descriptor import built_in, descriptor
-from consensus_lab.scenarios.polls import read_poll
+from consensus_lab.scenarios.narration import read_poll
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import PROSE, header_of, read_beats
 from consensus_lab.scenarios.targets import cast_of
@@ -56,7 +56,7 @@ REASONS = (
     "mutants/*.py",
     "zookeeper/simulation/invariants.py",
     "scenarios/claims.py",
-    "scenarios/cost_limits.py",
+    "scenarios/claims.py",
     "scenarios/script_runner.py",
     "scenarios/time_limit.py",
     "sim/faults.py",

@@ -11,7 +11,8 @@ from consensus_lab.check.linearizability import HistoryRuling
 from consensus_lab.problems.catalogue import ACROSS
 from consensus_lab.scenarios.contrast import load_contrast, shipped
 from consensus_lab.scenarios.contrast import result as contrast
-from consensus_lab.site.tables import costs, transitions
+from consensus_lab.site import statechart
+from consensus_lab.site.tables import costs
 from tests.sentences.english import SITE, Sentence, of_code
 
 
@@ -23,7 +24,7 @@ def of_site() -> Iterator[Sentence]:
     yield Sentence(config["site_description"], "mkdocs.yml")
     yield from (Sentence(palette["toggle"]["name"], "mkdocs.yml") for palette in config["theme"]["palette"])
     yield from (Sentence(name, "in the menu") for name in _menu(config["nav"]))
-    for headings in (contrast.HEADINGS, costs.HEADINGS, transitions.HEADINGS):
+    for headings in (contrast.HEADINGS, costs.HEADINGS, statechart.HEADINGS):
         yield from (Sentence(heading, "the head of a table") for heading in headings)
     yield from (Sentence(ruling.value.capitalize(), "a verdict on a history") for ruling in HistoryRuling)
     yield Sentence(f"{{nodes}} {contrast.BY_SNAPSHOT}", "who knows a decision, in the comparison of protocols")

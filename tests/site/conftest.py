@@ -11,8 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.site.build import build
-from consensus_lab.site.settings import Addresses
+from consensus_lab.site.build import Addresses, build
 from tests.conftest import missing, needs
 
 FLAGS = (

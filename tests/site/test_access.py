@@ -9,7 +9,7 @@ import yaml
 from selenium.webdriver.common.by import By
 
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.generators import pages_in
+from consensus_lab.site.edition import pages_in
 from consensus_lab.site.handouts import with_menu
 from consensus_lab.site.laboratory import npm_package
 from tests.conftest import missing

@@ -14,9 +14,8 @@ import pytest
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
 
-from consensus_lab.site.descriptions import LONGEST, described
-from consensus_lab.site.settings import Addresses
-from consensus_lab.site.sources import BuildFailed
+from consensus_lab.site.build import Addresses
+from consensus_lab.site.sources import LONGEST, BuildFailed, described
 from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.site.conftest import PUBLISHED

@@ -9,7 +9,7 @@ from bs4 import BeautifulSoup
 from pypdf import PdfReader
 
 from consensus_lab.site.book import printing
-from consensus_lab.site.book.manuscript import dial_strip, manuscript, strip
+from consensus_lab.site.book.manuscript import manuscript, strip, widget_strip
 from consensus_lab.site.build import build
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import BuildFailed
@@ -23,7 +23,7 @@ def test_a_strip_shows_the_question_and_a_later_round():
 
 
 def test_a_slider_is_printed_in_three_positions():
-    panels = BeautifulSoup(dial_strip("one-call"), "html.parser").select(".strip > div")
+    panels = BeautifulSoup(widget_strip("one-call"), "html.parser").select(".strip > div")
     assert len({panel.b.text for panel in panels}) == len({str(panel.svg) for panel in panels}) == 3
 
 
@@ -37,7 +37,7 @@ def test_without_a_browser_the_build_says_so_at_once(tmp_path, monkeypatch):
 def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
     chosen = [chapter for chapter in chapters() if chapter.page in ("tree", "sessions")]
     book = BeautifulSoup(manuscript(site, chosen, "https://example.org/course/"), "html.parser")
-    assert not book.select("trace-player, board-dial, details.tip, .write-first, button")
+    assert not book.select("trace-player, board-widget, details.tip, .write-first, button")
     assert "def next_version" in book.select_one("#answers").text
     assert "def next_version" not in book.select_one("#tree").text
     links = {link["href"] for link in book.select("a[href]:not([href^=http])")}

@@ -13,15 +13,13 @@ from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.two_phase_commit import coordinator, messages, participant
 from consensus_lab.protocols.two_phase_commit.messages import State
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.site.behaviour import behaviour, class_named
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import figure, figure_files, file_stem, scenario_list
-from consensus_lab.site.promises import invariant_list
 from consensus_lab.site.sources import BuildFailed
-from consensus_lab.site.statechart import statechart
+from consensus_lab.site.statechart import behaviour, class_named, statechart, transition_table, unreached
 from consensus_lab.site.tables import costs
 from consensus_lab.site.tables.costs import cost_table, polynomial, written
-from consensus_lab.site.tables.transitions import transition_table, unreached
+from consensus_lab.site.tables.invariants import invariant_list
 
 pytestmark = pytest.mark.long
 

@@ -12,10 +12,10 @@ from click.testing import CliRunner
 from consensus_lab.cli import main
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import language
+from consensus_lab.site.build import Addresses
 from consensus_lab.site.home import add_to_map
 from consensus_lab.site.publishing import local, repository
 from consensus_lab.site.publishing.offline import list_files
-from consensus_lab.site.settings import Addresses
 from consensus_lab.site.sources import SOURCES, BuildFailed
 from tests.conftest import needs
 from tests.site.test_offline import serving

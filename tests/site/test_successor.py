@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from selenium.webdriver.common.keys import Keys
 
-from consensus_lab.site.generators import check_menu, zensical
+from consensus_lab.site.edition import check_menu, zensical
 from consensus_lab.site.sources import BuildFailed
 from tests.site.player import Player
 

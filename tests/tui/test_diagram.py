@@ -14,8 +14,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import make_cast, scenario_files
 from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Pause
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.diagram import Diagram, DiagramLine
-from consensus_lab.tui.diagram_renderer import DiagramRenderer
+from consensus_lab.tui.diagram import Diagram, DiagramLine, DiagramRenderer
 from consensus_lab.tui.labels import Labels, forms
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import Session

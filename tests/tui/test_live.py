@@ -8,7 +8,7 @@ from consensus_lab.sim import Crash
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
-from consensus_lab.tui.live import LiveSession
+from consensus_lab.tui.session import LiveSession
 from tests.tui.screens import on_screen, running, screen_text, toy_session
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from consensus_lab.board.deck import Telling
-from consensus_lab.scenarios.polls import BadPoll, Poll, read_poll
+from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.session import Session

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from consensus_lab.board.lectures.reading import Lecture, Segment
 from consensus_lab.board.lectures.runs import Run
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.polls import Poll
+from consensus_lab.scenarios.narration import Poll
 
 Quote = Callable[[str], str]
 

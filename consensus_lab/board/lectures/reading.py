@@ -13,9 +13,8 @@ from consensus_lab.board.lectures import SUFFIXES, lecture_files
 from consensus_lab.board.text import printable, width_of
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.did_you_mean import suggest
-from consensus_lab.scenarios.polls import BadPoll, Poll, read_poll
-from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
+from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
+from consensus_lab.scenarios.user_files import BadInput, read_text, suggest, whole_number
 
 FIRST_LINE = "consensus-lab lecture 1"
 KINDS = ("card", "story", "beside", "ask", "free")

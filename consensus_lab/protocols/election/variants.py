@@ -10,10 +10,10 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, message, upon
+from consensus_lab.kernel.display import shown
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import Closed, LeaderLost, State, Welcome
 from consensus_lab.protocols.election.peer import LEARNING, Peer
-from consensus_lab.protocols.labels import shown
 
 PING_EVERY = 1.0  # seconds: half of tickTime
 SYNC_LIMIT = 10.0  # seconds: syncLimit ticks

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.kernel.display import message_text
+from consensus_lab.kernel.display import message_text, shown
 from consensus_lab.kernel.quorum import Majority, Quorum
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.messages import (
@@ -25,7 +25,6 @@ from consensus_lab.protocols.election.messages import (
     Zxid,
     address_of,
 )
-from consensus_lab.protocols.labels import shown
 from consensus_lab.protocols.zab.application import (
     Ask,
     CloseSession,

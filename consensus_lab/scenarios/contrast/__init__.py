@@ -4,8 +4,7 @@ A script speaks of "the leader" and "the decision". A `Player` says what these a
 from the trace.
 """
 
-from consensus_lab.scenarios.contrast.own import is_own, own_player
-from consensus_lab.scenarios.contrast.players import Player
+from consensus_lab.scenarios.contrast.players import Player, is_own, own_player
 from consensus_lab.scenarios.contrast.players import players as _players
 from consensus_lab.scenarios.contrast.result import Result, perform, rows
 from consensus_lab.scenarios.contrast.script import ContrastScript, load_contrast, shipped

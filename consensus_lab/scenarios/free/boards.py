@@ -10,10 +10,9 @@ from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import RECIPE, make_cast, recast, settings_of
 from consensus_lab.scenarios.descriptor import FreeBoard, descriptor, descriptor_of, descriptors
-from consensus_lab.scenarios.did_you_mean import suggest
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import Parameters, protocol_and_role, with_defaults
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, suggest
 
 COUNTED = ("servers", "participants", "acceptors", "nodes", "replicas", "clients")
 """The parameters that can be the number of nodes. The first that a cast uses counts."""

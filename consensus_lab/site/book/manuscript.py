@@ -16,8 +16,8 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg import NARROW, svg
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.chapters import Chapter
-from consensus_lab.site.dial_figures import dial_of, slide_at, slides_of
 from consensus_lab.site.figures import cover_of, performed
+from consensus_lab.site.widgets._figures import slide_at, slides_of, widget_of
 
 ONLY_ON_SCREEN = (
     ".headerlink, .md-content__button, .md-tags, .course-slides, .course-done, .course-onward, .story-text, "
@@ -77,13 +77,13 @@ def strip(name: str) -> str:
     return f'<div class="strip">{"".join(panels)}</div><code class="play">consensus-lab play {name}</code>'
 
 
-def dial_strip(name: str) -> str:
+def widget_strip(name: str) -> str:
     """A figure with sliders: the position in which it opens, and two others with other outcomes."""
-    dial, first = dial_of(name), slide_at(name)
-    settings = product(*([f"{each.label}: {value}" for value in each.values.values()] for each in dial.controls))
+    widget, first = widget_of(name), slide_at(name)
+    settings = product(*([f"{each.label}: {value}" for value in each.values.values()] for each in widget.controls))
     slides = list(zip(slides_of(name), settings, strict=True))
     others = list({slide.sentence: slide for slide, _ in slides if slide.sentence != first.sentence}.values())
-    wanted = (first, slide_at(name, dial.telling), *others[-1:], *others[(len(others) - 1) // 2 :])
+    wanted = (first, slide_at(name, widget.telling), *others[-1:], *others[(len(others) - 1) // 2 :])
     chosen = list(dict.fromkeys(map(id, wanted)))[:PANELS]
     panels = (
         f"<div>{svg(slide, NARROW)}<p><b>{escape(' · '.join(words))}</b><br>{escape(slide.sentence)}</p></div>"
@@ -102,8 +102,8 @@ def _fit_for_paper(text: BeautifulSoup, chapter: Chapter) -> None:
         caption.insert(0, _parsed(f'<b class="figure-number">{chapter.number}.{number}</b>'))
     for fold in text.select("details"):
         fold["open"] = ""
-    for dial in text.select("board-dial"):
-        dial.replace_with(_parsed(dial_strip(str(dial["data-name"]).removeprefix("dial "))))
+    for widget in text.select("board-widget"):
+        widget.replace_with(_parsed(widget_strip(str(widget["data-name"]).removeprefix("widget "))))
 
 
 def _link(text: BeautifulSoup, page: str, pages: Sequence[str], address: str) -> None:

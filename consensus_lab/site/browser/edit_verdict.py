@@ -9,11 +9,13 @@ claim states. In all other cases the verdict is neutral, and says what is missin
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
-from typing import Any
+from typing import Any, NamedTuple
 
-from consensus_lab.check import Ruling
+from consensus_lab.board.style import role_of
+from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.fuzz.shortening import Player
 from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import CLIENT, Cast, Force, Node, Note, Process, Send, Start
@@ -21,13 +23,12 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import describe
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.protocols.copies.invariants import fitting
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.sim import Pick, Submit, WorldStep
 from consensus_lab.sim.coverage import Coverage, received_by, watching
 from consensus_lab.site.browser.edited_rules import Edits, Line
-from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words, search_in_words
 from consensus_lab.site.browser.trial_plans import trials_for
 from consensus_lab.site.browser.trials import RAISES, Exhaustive, Known, Outcome, Tell, Trial, claims_of, judging
 
@@ -239,3 +240,64 @@ def _difference(old: list[Any], new: list[Any]) -> str:
         return tr("your rules then lead to '{result}', and the original rules do not", result=describe(added[-1]))
     rest = iter(new)  # `in` uses it up as far as the match
     return "" if all(each in rest for each in old) else tr("your rules then act in another order than the original")
+
+
+# -- findings ----------------------------------------------------------------------------------------------------------
+# The verdict of "Check every schedule", and the plain words for what was searched.
+
+FEWEST_STATES = 100
+"""A search of fewer states has had hardly a choice to make, so it is never called a proof."""
+
+
+class Finding(NamedTuple):
+    """The result, what it rests on, and the run that shows it, with the cast of that run."""
+
+    ruling: str
+    headline: str
+    details: Sequence[str] = ()
+    states: int = 0
+    counterexample: tuple[Cast, Sequence[WorldStep]] | None = None
+    given: int = 0  # the steps of the counterexample that were taken before the search
+    cast_name: str = ""  # for `schedules.cast_named`; empty for the cast of the run in sight
+    board: str = ""
+    inherited: bool = False  # whether the original rules break the same claim
+
+
+def cast_in_words(cast: Cast) -> str:
+    """``2 proposers, 3 acceptors, 1 learner (requests: p1 Propose red, p2 Propose blue)``."""
+    roles = Counter(role_of(process).lower() for process in cast.processes.values())
+    parts = [_several(count, role) for role, count in roles.items()]
+    parts += [tr("{node} votes no", node=node) for node in cast.parameters.get("unwilling", ())]
+    parts += [f"{word}={cast.parameters[word]}" for word in ("level", "variant") if word in cast.parameters]
+    nodes, requests = tr(", ").join(parts), [f"{to} {message_text(request)}" for to, request in cast.requests]
+    requests = [cast.parameters.get("work", "sum")] if cast.protocol == "transactions" else requests
+    if not 0 < len(requests) <= 3:
+        return nodes
+    return tr("{nodes} (requests: {requests})", nodes=nodes, requests=tr(", ").join(requests))
+
+
+def _several(count: int, role: str) -> str:
+    """Each role is spelled out, so that the catalogues of translations find it."""
+    return {
+        "proposer": counted(count, "proposer"),
+        "acceptor": counted(count, "acceptor"),
+        "learner": counted(count, "learner"),
+        "coordinator": counted(count, "coordinator"),
+        "participant": counted(count, "participant"),
+        "transaction": counted(count, "transaction"),
+        "store": counted(count, "store"),
+        **dict.fromkeys(("client", "caller"), counted(count, "client")),
+        **dict.fromkeys(("server", "peer", "zookeeper"), counted(count, "server")),
+    }.get(role, counted(count, "node"))
+
+
+def search_in_words(cast: Cast, verdict: Verdict) -> str:
+    """One finished search: who took part, what could go wrong, and how large it was."""
+    faults, timers, *others = verdict.bounded_by.split("; ")
+    counts = tr(", ").join(map(translated, f"{faults}, {timers}".split(", ")))
+    return tr(
+        "Every schedule of {cast}: {count} states. Bound: {bound}.",
+        cast=cast_in_words(cast),
+        count=f"{verdict.progress.distinct:,}",
+        bound=tr("; ").join([counts, *map(translated, others)]),
+    )

@@ -26,7 +26,7 @@ def ring() -> HostProvider:
 
 
 class InMemory:
-    """A server and one client. Bytes move only when a method carries them, so a dial can stop anywhere.
+    """A server and one client. Bytes move only when a method carries them, so a widget can stop anywhere.
 
     Several may share a `server`. `logged` has all transactions so far, and `timeout` is the session's, in ms.
     """

@@ -21,8 +21,8 @@ from consensus_lab.grading.stories.questions import Question
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.scenario import Performance, Scenario
+from consensus_lab.scenarios.spacetime import export
 from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.sim import Choice, World
 from consensus_lab.sim.moves import OfEnvelope

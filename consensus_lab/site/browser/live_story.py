@@ -22,14 +22,14 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.export import export
 from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
-from consensus_lab.scenarios.free_run import free_run
-from consensus_lab.scenarios.further_requests import picker_after, requests_for
+from consensus_lab.scenarios.free.further_requests import picker_after, requests_for
 from consensus_lab.scenarios.saved_scenario import scenario_text
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
+from consensus_lab.scenarios.spacetime import export
+from consensus_lab.scenarios.targets import free_run
 from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldStep, WorldTrace
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.step_sentences import sentence

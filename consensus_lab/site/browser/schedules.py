@@ -21,9 +21,15 @@ from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.faults import Resume
 from consensus_lab.sim.moves import Submit
-from consensus_lab.site.browser.edit_verdict import EditCheck, not_to_blame, on_the_board
+from consensus_lab.site.browser.edit_verdict import (
+    FEWEST_STATES,
+    EditCheck,
+    Finding,
+    cast_in_words,
+    not_to_blame,
+    on_the_board,
+)
 from consensus_lab.site.browser.edited_rules import Edits
-from consensus_lab.site.browser.findings import FEWEST_STATES, Finding, cast_in_words
 from consensus_lab.site.browser.trial_plans import trials_for, wrong_answers
 from consensus_lab.site.browser.trials import Exhaustive, Tell
 

@@ -12,8 +12,8 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
 from consensus_lab.tui.board.what_if import Line
 from consensus_lab.tui.describe import change_text
-from consensus_lab.tui.live import LiveSession
 from consensus_lab.tui.quiz import Votes
+from consensus_lab.tui.session import LiveSession
 
 TALL = 28
 """From this height on the keys may take two lines."""

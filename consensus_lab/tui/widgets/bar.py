@@ -23,8 +23,7 @@ from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.step_sentences import listed
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.describe import clock
-from consensus_lab.tui.live import LiveSession
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import LiveSession, Session
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Line, Pane, fitting, styled
 

@@ -13,8 +13,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.describe import effects, node_status, role
-from consensus_lab.tui.state_tree import Fold, TreeLine, tree_lines
+from consensus_lab.tui.describe import Fold, TreeLine, effects, node_status, role, tree_lines
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Line, Pane, fitting, flowing, styled, wrapped
 

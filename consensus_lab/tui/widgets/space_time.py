@@ -14,8 +14,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.describe import node_status
-from consensus_lab.tui.diagram import Diagram, LanePlaces
-from consensus_lab.tui.diagram_renderer import DiagramRenderer
+from consensus_lab.tui.diagram import Diagram, DiagramRenderer, LanePlaces
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Line, Pane
 

@@ -344,7 +344,7 @@
   }
 
   // Shows a run that is no figure of the page, in place of all that `holder` holds, and promises its player.
-  // `data` comes from scenarios/export.py and `deck` from board/svg/export.py. It opens at the round of `step`, or at its end.
+  // `data` comes from scenarios/spacetime.py and `deck` from board/svg/export.py. It opens at the round of `step`, or at its end.
   async function showRun(holder, { data, deck, step = data.frames.length, title = "", summary = "" }) {
     const figure = lab.element("figure", "story"), caption = lab.element("figcaption"), heading = lab.element("h6", "", title);
     const rounds = deck.rounds.map((round) => ({ ...round, question: null }));

@@ -97,7 +97,7 @@
   }
 
   function showRun(figure, rounds) {
-    const board = make("div", "dial-board"), words = make("p", "", { ariaLive: "polite" }), place = make("span", "");
+    const board = make("div", "widget-board"), words = make("p", "", { ariaLive: "polite" }), place = make("span", "");
     const slider = make("input", "", { type: "range", min: 0, max: rounds.length - 1, value: 1, ariaLabel: lab.tr("The run") });
     function go(by) {
       slider.valueAsNumber += by;

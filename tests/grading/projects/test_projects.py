@@ -9,7 +9,7 @@ from consensus_lab.grading.lessons import CHINESE, FILES, Lesson, is_secret, les
 from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.projects.project_check import incomplete
 from consensus_lab.grading.workbook import start
-from consensus_lab.site.guides import whole_handout
+from consensus_lab.site.handouts import whole_handout
 
 PROJECTS = pytest.mark.parametrize("project", [each for each in lessons() if each.is_project], ids=lambda p: p.name)
 

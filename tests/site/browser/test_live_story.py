@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import speak
-from consensus_lab.scenarios.export import export
+from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.build import SOURCES

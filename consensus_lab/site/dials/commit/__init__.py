@@ -1,1 +1,0 @@
-"""The dials of the chapters on two- and three-phase commit."""

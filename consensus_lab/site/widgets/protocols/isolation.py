@@ -1,0 +1,70 @@
+"""The same two transactions at each isolation level: what the reader sees, and who must wait."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols import transactions
+from consensus_lab.protocols.transactions.board import board
+from consensus_lab.sim import Deliver, Submit, Sync, World
+from consensus_lab.site.widgets import Control, Shown, Widget
+
+
+@cache
+def worlds(level: str, work: str) -> list[World]:
+    """The states of a run in which one transaction gets its first answer, and the other then goes first if it can.
+
+    The run ends when t2 has the answer to its last read, so the locks and drafts of that moment are still there.
+    """
+    cast = transactions.cast(level=level, work=work)
+    first, second = ("t1", "t2") if work == "sum" else ("t2", "t1")
+    requests, run = dict(cast.requests), [World.of(cast)]
+    run.append(run[-1].take(Submit(first, requests[first])))
+    for _ in ("the statement", "its answer"):
+        run.append(run[-1].take(next_step(run[-1], first)))
+    run.append(run[-1].take(Submit(second, requests[second])))
+    while not has_read_all(run[-1].processes["t2"]):
+        run.append(run[-1].take(next_step(run[-1], second)))
+    return run
+
+
+def next_step(world: World, favourite: str) -> Deliver | Sync:
+    """The disk first, then a message of the favourite client, then one of the other."""
+    steps = [choice for choice in world.choices() if isinstance(choice, Deliver | Sync)]
+    return min(steps, key=lambda step: 0 if isinstance(step, Sync) else 2 - (favourite in (step.sender, step.to)))
+
+
+def has_read_all(client: Any) -> bool:
+    """All statements but the last one are reads."""
+    return len(client.seen) == len(client.program) - 1
+
+
+def show(level: str, work: str) -> Shown:
+    """The board after the last read of t2."""
+    run = worlds(level, work)
+    stores: list[Any] = [world.processes["store"] for world in run]
+    waited = next((store.waiting[0][0] for store in stores if store.waiting), None)
+    anomalies = {
+        "NO-DIRTY-READ": tr("t2 has read a balance that is not committed: a dirty read."),
+        "REPEATABLE": tr("t2 has read two balances of one account: a non-repeatable read."),
+        "NO-PHANTOM": tr("t2 has found an account that was not there before: a phantom."),
+    }
+    broken = [anomalies[claim.name] for claim in transactions.INVARIANTS if claim.refute(run[-1])]
+    seen = broken[0] if broken else tr("t2 has seen what it would see if the two ran one after the other.")
+    price = tr("The price: {who} has had to wait for a lock.", who=waited) if waited else tr("Nobody has waited.")
+    return Shown(board(run[-1])._replace(badges={}), f"{seen} {price}")
+
+
+def widget() -> Widget:
+    """A slider for the level, and a button for each pair of transactions."""
+    levels = {
+        "read-uncommitted": tr("read uncommitted"),
+        "read-committed": tr("read committed"),
+        "repeatable-read": tr("repeatable read"),
+        "serializable": tr("serializable"),
+    }
+    works = {"sum": tr("adds up once"), "read-twice": tr("reads Ann twice"), "list-twice": tr("lists all twice")}
+    controls = (Control("level", tr("Isolation level"), levels, slider=True), Control("work", "t2", works))
+    return Widget(tr("Four levels against three anomalies"), controls, show)

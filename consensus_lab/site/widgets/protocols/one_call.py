@@ -1,0 +1,47 @@
+"""One call and all that can happen to it: what the caller reports, and what is true at the server."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.ping.messages import Failure, Success, Unknown
+from consensus_lab.site.widgets import Control, Shown, Widget
+from consensus_lab.site.widgets._runs import played
+
+ARRIVES, SYNC, TIMEOUT = "deliver caller -> server Request", "sync server", "fire caller AnswerOverdue"
+FATES = {
+    "answered": (ARRIVES, SYNC, "deliver server -> caller Done"),
+    "refused": (ARRIVES, "deliver server -> caller Refused"),
+    "request lost": ("drop caller -> server Request", TIMEOUT),
+    "answer lost": (ARRIVES, SYNC, "drop server -> caller Done", TIMEOUT),
+    "crash": (ARRIVES, "crash server", TIMEOUT),
+    "slow": (TIMEOUT, ARRIVES, SYNC),
+}
+
+
+def show(fate: str) -> Shown:
+    """The end of the run."""
+    performance = played("ping", "seat=Z9" if fate == "refused" else "", ("submit caller Book", *FATES[fate]))
+    deck, end = deck_of(performance), performance.end
+    reports: dict[Any, str] = {
+        Success: tr("The caller reports success."),
+        Failure: tr("The caller reports failure."),
+        Unknown: tr("The caller sees only a timeout."),
+    }
+    truth = tr("The seat is booked.") if end.journal("server") else tr("No seat is booked.")
+    return Shown(deck.scene(deck.last), f"{reports[type(end.decisions[0].value)]} {truth}")
+
+
+def widget() -> Widget:
+    """A button for each fate of the call."""
+    fates = {
+        "answered": tr("all goes well"),
+        "refused": tr("no such seat"),
+        "request lost": tr("request lost"),
+        "answer lost": tr("answer lost"),
+        "crash": tr("server crashes"),
+        "slow": tr("request late"),
+    }
+    return Widget(tr("Six fates of one call"), (Control("fate", tr("What happens"), fates),), show, telling=(3,))

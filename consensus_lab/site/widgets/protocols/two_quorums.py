@@ -1,0 +1,85 @@
+"""Paxos with five acceptors: the reader moves the votes of one ballot, and the promises of the next."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip, Grid, Names, tone_of
+from consensus_lab.protocols import paxos
+from consensus_lab.protocols.paxos import invariants
+from consensus_lab.protocols.paxos.board import board
+from consensus_lab.sim import World
+from consensus_lab.site.widgets import Control, Shown, Widget
+from consensus_lab.site.widgets._runs import unjudged
+
+VOTERS = ("a1", "a1 a2", "a1 a2 a3", "a2 a3 a4", "a3 a4 a5")
+ASKED = ("a1 a2 a3", "a2 a3 a4", "a3 a4 a5", "a4 a5")
+
+
+@cache
+def world_after(voters: str, asked: str) -> World:
+    """a5 votes for red, `voters` vote for blue in a higher ballot, and p3 proposes after the promises of `asked`."""
+    stage = unjudged(paxos.cast(3, 5, 1, promise_quorum=len(asked.split())))
+    for proposer, promising, voting in (("p1", "a3 a4 a5", "a5"), ("p2", "a1 a2 a3", voters), ("p3", asked, "")):
+        stage.take(f"submit {proposer} Propose")
+        stage.take(f"sync {proposer}")
+        for me in promising.split():
+            stage.take(f"deliver {proposer} -> {me} Prepare")
+            stage.take(f"sync {me}")
+            stage.take(f"deliver {me} -> {proposer} Promise")
+        for me in voting.split():
+            stage.take(f"deliver {proposer} -> {me} Accept")
+            stage.take(f"sync {me}")
+    return stage.world
+
+
+def show(voters: str, asked: str) -> Shown:
+    """Only the votes, and in the last column what each promise reports."""
+    world = world_after(voters, asked)
+    p3: Any = world.processes["p3"]
+    whole, value = board(world), p3.proposal.value
+    assert isinstance(whole.body, Grid)
+    cells = {place: chip for place, chip in whole.body.cells.items() if chip.look in ("hollow", "solid")}
+    for me, vote in p3.promises.items():
+        report = tr("reports {value}", value=vote.value) if vote else tr("no vote")
+        cells[me, p3.ballot] = Chip(report, tone_of(vote and vote.value), "dashed")
+    columns = dict(whole.body.columns)
+    columns[p3.ballot] = columns[p3.ballot]._replace(foot=Chip(tr("proposes {value}", value=value), tone_of(value)))
+    picture = whole._replace(badges={}, body=whole.body._replace(columns=columns, cells=cells), note=Chip())
+    return Shown(picture, sentence(world, p3))
+
+
+def sentence(world: World, p3: Any) -> str:
+    """What p3 has heard, and whether its proposal is safe."""
+    value, chosen = p3.proposal.value, [vote.value for vote in invariants.chosen(world)]
+    reporters = Names(me for me, vote in p3.promises.items() if vote and vote.value == value)
+    if chosen and value not in chosen:
+        return tr(
+            "Blue is chosen, but p3 proposes {value}: P2b is violated. Two of five are no majority, so they can miss "
+            "all three votes.",
+            value=value,
+        )
+    if chosen:
+        return tr(
+            "Blue is chosen. The two quorums meet in {both}, so p3 proposes {value}.", both=reporters, value=value
+        )
+    if reporters:
+        return tr(
+            "Nothing is chosen. The highest vote that p3 hears of is for {value}, so it proposes that.", value=value
+        )
+    return tr("Nothing is chosen, and no vote is reported. p3 is free to propose its own {value}.", value=value)
+
+
+def widget() -> Widget:
+    """Two sliders, one for each quorum."""
+    asked = {each: each for each in ASKED} | {ASKED[-1]: tr("only a4 a5")}
+    return Widget(
+        tr("Try to hide a chosen value from p3"),
+        (
+            Control("voters", tr("Votes for blue"), {each: each for each in VOTERS}, slider=True, start=VOTERS[2]),
+            Control("asked", tr("p3 hears from"), asked, slider=True, start=ASKED[2]),
+        ),
+        show,
+    )

@@ -1,0 +1,35 @@
+"""Every position of every widget has a picture and a sentence, and every control changes something."""
+
+import re
+from itertools import product
+
+import pytest
+
+from consensus_lab.site.build import SOURCES
+from consensus_lab.site.pages import expand
+from consensus_lab.site.sources import BuildFailed
+from consensus_lab.site.widgets._figures import slides_of, widget_names, widget_of
+
+
+def test_every_widget_is_on_a_page():
+    pages = "".join(page.read_text("utf-8") for page in (SOURCES / "pages").glob("*.md"))
+    assert set(re.findall(r"<!-- widget: ([\w-]+) -->", pages)) == set(widget_names())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", widget_names())
+@pytest.mark.sample(every=3)
+def test_every_control_changes_the_picture_somewhere(name):
+    controls = widget_of(name).controls
+    shown = dict(zip(product(*(control.values for control in controls)), slides_of(name), strict=True))
+    assert all(slide.sentence for slide in shown.values())
+    for place, control in enumerate(controls):
+        pictures: dict[tuple, set[str]] = {}
+        for position, slide in shown.items():
+            pictures.setdefault(position[:place] + position[place + 1 :], set()).add(repr(slide.scene))
+        assert max(map(len, pictures.values())) > 1, control.label
+
+
+def test_a_widget_that_there_is_not_fails_the_build():
+    with pytest.raises(BuildFailed, match=r"page.md, line 1: a widget is one of .*outage.*; not 'outrage'"):
+        expand("<!-- widget: outrage -->\n", "page.md")
