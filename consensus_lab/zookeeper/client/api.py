@@ -40,12 +40,34 @@ from consensus_lab.zookeeper.wire.opcodes import SEQUENTIAL_MODES, AddWatchMode,
 from consensus_lab.zookeeper.wire.paths import ROOT, ancestors, is_valid, parent_of
 from consensus_lab.zookeeper.wire.records import ACL, CheckVersionRequest, ClientInfo, ErrorResponse, MultiHeader
 
-# -- administration ----------------------------------------------------------------------------------------------------
-# The calls about access control and about the ensemble. Recipes seldom need this part of `ZooKeeper`.
+Listener = Callable[[KazooState], object]
+WATCH = "a watch is a Watcher() or a function of one event"
+
+
+class Surroundings(Host, Protocol):
+    """The environment of a `ZooKeeper`, in addition to what its connection needs."""
+
+    me: str
+    """A name that no other client has, nor this one before its last `restart`."""
+
+    def new_name(self) -> str:
+        """A name that begins with `me`. Calls that are under way at the same time get different names."""
+
+    def in_background(self, work: Coroutine[Any, Any, object]) -> None:
+        """Run something that nobody waits for, until it ends or fails."""
+
+    def sleep(self, seconds: float) -> Awaitable[None]:
+        """Wait."""
+
+    def restart(self) -> Awaitable[None]:
+        """Connect again, with a new session."""
 
 
 class Administration:
-    """The part of a client for authentication, access control lists and the configuration of the ensemble."""
+    """The part of a client for authentication, access control lists and the configuration of the ensemble.
+
+    Recipes seldom need it.
+    """
 
     def __init__(self, cnxn: ClientCnxn, send_thread: SendThread, host: Host) -> None:
         self.cnxn = cnxn
@@ -111,31 +133,6 @@ class Administration:
     def _repaired(self, path: str, sequence: bool) -> str:
         """Refuse an invalid path. In a lesson it is a mistake, such as the name of a child without its parent."""
         raise ValueError(f"{cited(path)} cannot be a node's path: one is written /lock or /lock/part")
-
-
-# -- api ---------------------------------------------------------------------------------------------------------------
-
-Listener = Callable[[KazooState], object]
-WATCH = "a watch is a Watcher() or a function of one event"
-
-
-class Surroundings(Host, Protocol):
-    """The environment of a `ZooKeeper`, in addition to what its connection needs."""
-
-    me: str
-    """A name that no other client has, nor this one before its last `restart`."""
-
-    def new_name(self) -> str:
-        """A name that begins with `me`. Calls that are under way at the same time get different names."""
-
-    def in_background(self, work: Coroutine[Any, Any, object]) -> None:
-        """Run something that nobody waits for, until it ends or fails."""
-
-    def sleep(self, seconds: float) -> Awaitable[None]:
-        """Wait."""
-
-    def restart(self) -> Awaitable[None]:
-        """Connect again, with a new session."""
 
 
 class ZooKeeper(Administration):
@@ -458,10 +455,8 @@ async def again(call: Callable[..., Awaitable[Any]], *given: Any, **named: Any) 
             pass
 
 
-# -- subtrees ----------------------------------------------------------------------------------------------------------
-# Creates a node with all above it, and deletes one with all below it.
-#
-# Both use a list in place of recursion, because a path may have more parts than Python's stack has frames.
+# -- a node with all above it, or all below it -------------------------------------------------------------------------
+# Both functions use a list in place of recursion, because a path may have more parts than Python's stack has frames.
 
 
 async def create_with_parents(zk: ZooKeeper, path: str, acl: Sequence[AnyACL] | None) -> None:
@@ -499,7 +494,7 @@ async def delete_with_children(zk: ZooKeeper, path: str) -> bool:
     return True
 
 
-# -- transaction -------------------------------------------------------------------------------------------------------
+# -- transactions ------------------------------------------------------------------------------------------------------
 # Several writes that are done together or not at all.
 #
 #     results = await zk.transaction().check("/config", 3).set_data("/config", b"new").create("/config/note").commit()

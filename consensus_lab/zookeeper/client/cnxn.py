@@ -1,4 +1,5 @@
-"""The client's connection to ZooKeeper: its state, its session, and its two queues of packets.
+"""The client's connection to ZooKeeper: its state, its session, its two queues of packets, and the queue of events for
+its watchers.
 
 A call becomes a `Packet` and waits in the outgoing queue until the send thread has written it; then it waits in the
 pending queue for its answer. Answers come in the order of the requests. When the connection is lost, every pending call
@@ -188,7 +189,7 @@ class ClientCnxn:
         self.event_thread.run()
 
 
-# -- event thread ------------------------------------------------------------------------------------------------------
+# -- the event thread --------------------------------------------------------------------------------------------------
 # Calls the watchers of a client: events wait in a queue, and each is given to its watchers, in order.
 #
 # Apache runs this in its own thread, so that a slow watcher does not delay answers. Here there is no thread: the owner

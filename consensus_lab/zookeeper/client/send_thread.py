@@ -17,7 +17,7 @@ from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState, Watc
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH, Gathering, framed, framed_request
+from consensus_lab.zookeeper.wire.framing import LENGTH, REPLY, Gathering, framed, framed_request
 from consensus_lab.zookeeper.wire.jute import JuteError, decode, encode
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
@@ -31,9 +31,6 @@ from consensus_lab.zookeeper.wire.records import (
     SetWatches2,
     WatcherEvent,
 )
-
-REPLY = struct.Struct(">iiqi")
-"""The beginning of every reply: the length of the rest, xid, zxid, error."""
 
 LONGEST_ANSWER = 1 << 28
 """Bytes. A longer one is no answer of ZooKeeper, but some other program's."""

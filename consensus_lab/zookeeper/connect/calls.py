@@ -1,6 +1,8 @@
-"""What a recipe's method and `retry` return: a coroutine that says so when its `await` was forgotten.
+"""What a client on real sockets gives to `await`, and how it awaits the callbacks of its user.
 
-Python's own coroutines count as true. So `if lock.acquire(blocking=False):` would go on without the lock.
+A call returns an `Answer`, which is an asyncio future. A recipe's method and `retry` return a `CheckedCoroutine`. Both
+say so when their `await` was forgotten, because Python's own coroutines count as true: `if
+lock.acquire(blocking=False):` would go on without the lock.
 """
 
 from __future__ import annotations
@@ -21,8 +23,7 @@ from consensus_lab.zookeeper.client.errors import ZookeeperError
 from consensus_lab.zookeeper.client.states import ZnodeStat
 from consensus_lab.zookeeper.connect.errors import ADVICE
 
-# -- answer ------------------------------------------------------------------------------------------------------------
-# What a call returns on real sockets: an asyncio future that says so when its `await` was forgotten.
+# -- the answer to a call ----------------------------------------------------------------------------------------------
 
 FORGOTTEN = "a call to ZooKeeper was used without its answer: write `await` before it"
 FIELDS = {name for name in {*dir(ZnodeStat), "decode", "split", "sort"} - {*dir(tuple)} if not name.startswith("_")}
@@ -148,7 +149,7 @@ def begun(call: Awaitable[Any]) -> Answer:
     return answer
 
 
-# -- calls -------------------------------------------------------------------------------------------------------------
+# -- the coroutine of a method -----------------------------------------------------------------------------------------
 
 Work = Coroutine[Any, Any, Any]
 F = TypeVar("F", bound=Callable[..., Work])
@@ -303,8 +304,7 @@ def self_starting(method: F) -> F:
     return cast(F, call)
 
 
-# -- callbacks ---------------------------------------------------------------------------------------------------------
-# Runs the watchers and listeners that are written as `async def`.
+# -- users' watchers and listeners that are written as `async def` -----------------------------------------------------
 
 
 async def outcome(returned: Any) -> Any:

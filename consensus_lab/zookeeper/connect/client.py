@@ -49,8 +49,8 @@ from consensus_lab.zookeeper.connect.options import LOCAL, Hosts, Options, parse
 from consensus_lab.zookeeper.recipes.basics import check_timeout
 from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 
-# -- shortcuts ---------------------------------------------------------------------------------------------------------
-# kazoo's other names for what a client has: `zk.get_async(path)` for a call, `zk.Lock(path)` for a recipe.
+# -- kazoo's other names -----------------------------------------------------------------------------------------------
+# kazoo has `zk.get_async(path)` for a call, and `zk.Lock(path)` for a recipe.
 
 T = TypeVar("T")
 
@@ -88,7 +88,7 @@ def missing(name: str, advice: str) -> property:
     return property(refuse)
 
 
-# -- client ------------------------------------------------------------------------------------------------------------
+# -- the client --------------------------------------------------------------------------------------------------------
 
 VERSION = re.compile(r"^\s*zookeeper[. ]version\s*[=:]\s*(\d+(?:\.\d+)+)", re.IGNORECASE | re.MULTILINE)
 """In the answers to `envi` and to `srvr`."""
@@ -399,7 +399,7 @@ def connect(servers: Hosts = LOCAL, timeout: float = 10.0, *, patience: float = 
     return Client(read_options(options.pop("hosts", servers), timeout, patience=patience, **options))
 
 
-# -- unused watches ----------------------------------------------------------------------------------------------------
+# -- watches that nobody waits for -------------------------------------------------------------------------------------
 # Takes back the watches of a wait that has ended, in the client and on the server.
 #
 # A server has one watch for each path and connection, however many watchers share it. So it is told only when no

@@ -1,4 +1,7 @@
-"""A `ClientCnxn` on asyncio. It adds the sockets, the clock and the random numbers to the pure client."""
+"""A `ClientCnxn` on asyncio. It adds the sockets, the clock and the random numbers to the pure client.
+
+It also decides when another attempt is hopeless, and looks for a server that can write while it has one that cannot.
+"""
 
 from __future__ import annotations
 
@@ -406,7 +409,7 @@ def _alive(tasks: tuple[asyncio.Task[None] | None, ...], but: object) -> list[as
     return [task for task in tasks if task is not None and task is not but and not task.done()]
 
 
-# -- obstacles ---------------------------------------------------------------------------------------------------------
+# -- when to stop trying -----------------------------------------------------------------------------------------------
 # Tells what can never succeed from what may succeed the next time, so that a client does not try for ever.
 #
 # ZooKeeper's protocol gives no reasons. A server that is behind the client, one that has no quorum and one that gets
@@ -544,11 +547,9 @@ def served_zxid(status: str | None) -> int | None:
     return int(found[1], 16) if (found := STATUS.search(status or "")) else None
 
 
-# -- writer search -----------------------------------------------------------------------------------------------------
-# Searches for a server that can write, while a client is connected to one that can only read.
-#
-# The client asks one server after another with the word `isro`, less and less often. (Apache:
-# ClientCnxn.SendThread.pingRwServer.)
+# -- the search for a server that can write ----------------------------------------------------------------------------
+# While a client is connected to a server that can only read, it asks one server after another with the word `isro`,
+# less and less often. (Apache: ClientCnxn.SendThread.pingRwServer.)
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.1, 60.0
 """Seconds between two questions. The pause doubles each time."""
@@ -572,12 +573,11 @@ async def can_write(server: ServerAddress, tls: ssl.SSLContext | None) -> bool:
     return False
 
 
-# -- four-letter words -------------------------------------------------------------------------------------------------
-# Asks a server a four-letter word, such as `ruok`, on a connection of its own.
-
-
 async def ask(server: ServerAddress, word: bytes, tls: ssl.SSLContext | None, seconds: float) -> str:
-    """The server's whole answer. Raises OSError, which includes TimeoutError."""
+    """Ask a four-letter word, such as `ruok`, on a connection of its own.
+
+    Returns the server's whole answer. Raises OSError, which includes TimeoutError.
+    """
     async with asyncio.timeout(seconds):
         reader, writer = await asyncio.open_connection(server.host, server.port, ssl=tls)
         reply = b""

@@ -1,7 +1,4 @@
-"""What `zk.Queue(...)`, `zk.Party(...)` and the like return: the recipes of the course, with the habits of kazoo's.
-
-The locks, the semaphore and the election are in `kazoo_locks`.
-"""
+"""What `zk.Lock(...)`, `zk.Queue(...)` and the like return: the recipes of the course, with the habits of kazoo's."""
 
 from __future__ import annotations
 
@@ -103,6 +100,9 @@ def at_most_once(method: F) -> F:
             raise
 
     return checked(cast(F, call))
+
+
+# -- queues, barriers, the counter and parties -------------------------------------------------------------------------
 
 
 class Sized:
@@ -287,9 +287,8 @@ class ShallowParty(Party, membership.ShallowParty):
     """The same with the identifiers in the names of the nodes."""
 
 
-# -- kazoo locks -------------------------------------------------------------------------------------------------------
-# What `zk.Lock(...)`, `zk.Semaphore(...)` and `zk.Election(...)` return: the recipes of the course, with the habits of
-# kazoo's. Several tasks may share one object, `cancel` ends a wait, and on a KazooClient a wait outlasts an expiry.
+# -- locks, the semaphore and the election -----------------------------------------------------------------------------
+# Several tasks may share one object, `cancel` ends a wait, and on a KazooClient a wait outlasts an expiry.
 
 Caller = asyncio.Task[Any] | Thread
 

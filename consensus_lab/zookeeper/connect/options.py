@@ -171,8 +171,8 @@ def parsed(hosts: Hosts) -> ConnectStringParser:
     )
 
 
-# -- sasl options ------------------------------------------------------------------------------------------------------
-# Reads kazoo's `sasl_options`. Of the mechanisms of SASL, only DIGEST-MD5 needs nothing but a user and a password.
+# -- kazoo's `sasl_options` --------------------------------------------------------------------------------------------
+# Of the mechanisms of SASL, only DIGEST-MD5 needs nothing but a user and a password.
 
 MECHANISM = "DIGEST-MD5"
 NEEDED = ("username", "password")

@@ -195,6 +195,9 @@ def user_of(id: Id, providers: Providers) -> str:
     return name.partition(":")[0] if id.scheme == "digest" else name
 
 
+# -- storing and checking an ACL ---------------------------------------------------------------------------------------
+
+
 def fix_up(acl: AccessList | None, ids: Ids, providers: Providers) -> AccessList:
     """Return the ACL in its stored form: without duplicates, and with the client's proven ids in place of "auth".
 
@@ -247,8 +250,7 @@ def means(meant: Id, ids: Ids, providers: Providers) -> bool:
     )
 
 
-# -- acl text ----------------------------------------------------------------------------------------------------------
-# Access control lists in zkCli's notation: ``world:anyone:r,auth:alice:secret:cdrwa``.
+# -- zkCli's notation: ``world:anyone:r,auth:alice:secret:cdrwa`` ------------------------------------------------------
 
 LETTERS = {"c": Perms.CREATE, "d": Perms.DELETE, "r": Perms.READ, "w": Perms.WRITE, "a": Perms.ADMIN}
 """The letters of the permissions, in the order in which they are written."""

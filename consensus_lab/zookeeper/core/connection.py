@@ -15,12 +15,9 @@ from consensus_lab.zookeeper.core.acl import Ids
 from consensus_lab.zookeeper.core.acl_cache import AccessList
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.sessions import Session
-from consensus_lab.zookeeper.wire.framing import Gathering
+from consensus_lab.zookeeper.wire.framing import REPLY, Gathering
 from consensus_lab.zookeeper.wire.opcodes import NOTIFICATION_XID, SYNC_CONNECTED, EventType, OpCode, Perms
 from consensus_lab.zookeeper.wire.records import Id
-
-REPLY = struct.Struct(">iiqi")
-"""The beginning of every reply: length of the rest, xid, zxid, error."""
 
 HEADER_SIZE = 16
 """The size of a reply's header without the length."""

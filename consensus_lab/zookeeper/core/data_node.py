@@ -1,4 +1,4 @@
-"""One node of the tree: its data, its Stat, and its children. (Apache: DataNode.java.)"""
+"""One node of the tree: its data, its Stat, its children, its owner and its digest. (Apache: DataNode.java.)"""
 
 from __future__ import annotations
 
@@ -129,10 +129,9 @@ def visible_owner(owner: int) -> int:
     return 0 if owner == CONTAINER_OWNER or owner & _TTL_OWNERS == _TTL_OWNERS else owner
 
 
-# -- ephemeral type ----------------------------------------------------------------------------------------------------
-# The owner of a node, stored in one long: none, a session, or the mark of a container or a TTL.
-#
-# Clients see it only if it is a session. (Apache: EphemeralType.java.)
+# -- the owner of a node -----------------------------------------------------------------------------------------------
+# One long holds it: none, a session, or the mark of a container or a TTL. Clients see it only if it is a session.
+# (Apache: EphemeralType.java.)
 
 CONTAINER_OWNER = -(2**63)
 _EXTENDED = 0xFF00000000000000
@@ -179,7 +178,7 @@ def ttl_of(owner: int) -> int:
     return owner & MAX_TTL
 
 
-# -- digest ------------------------------------------------------------------------------------------------------------
+# -- digests -----------------------------------------------------------------------------------------------------------
 # The digest of a tree (version 2): the sum of its nodes' digests, so that a change only costs the digest of one node.
 #
 # Nodes below /zookeeper are not included, because they may differ between servers. (Apache: DigestCalculator.java.)

@@ -1,4 +1,4 @@
-"""Requests: the state of a write on its way through the processors, and the decoding of requests.
+"""Requests: the state of a write on its way through the processors, the decoding of requests, and limits on their size.
 
 (Apache: Request.java, MultiOperationRecord.java, Op.java.)
 """
@@ -169,7 +169,7 @@ def creates_ephemeral(record: Any) -> bool:
     return any(isinstance(asked, r.CreateRequest) and asked.flags in EPHEMERAL_MODES for asked in records)
 
 
-# -- large requests ----------------------------------------------------------------------------------------------------
+# -- limits on size ----------------------------------------------------------------------------------------------------
 # Limits the total size of the large writes that are in process, and the size of the transactions that they become.
 #
 # Reads are answered when they arrive, so they are never in process. (Apache: ZooKeeperServer.java,

@@ -1,4 +1,5 @@
-"""Begins, resumes and ends sessions for their connections, including local sessions, which only this server knows.
+"""Begins, resumes and ends sessions for their connections, and authenticates their clients. Sessions may be local,
+which means that only this server knows them.
 
 The first frame of a connection is a ConnectRequest, without a request header. (Apache: ProtocolManager.java;
 ZooKeeperServer.processConnectRequest, reopenSession; UpgradeableSessionTracker.java.)
@@ -165,9 +166,7 @@ def decode_greeting(data: bytes) -> tuple[ConnectRequest, bool]:
     return ConnectRequest(*fields, False if old_client else archive.read_boolean()), old_client
 
 
-# -- identification ----------------------------------------------------------------------------------------------------
-# Authentication of clients: auth packets, SASL exchanges, and the refusal of clients that must authenticate first.
-#
+# -- authentication ----------------------------------------------------------------------------------------------------
 # Auth packets and SASL requests take effect when they arrive. They are answered at once, before earlier writes that
 # still wait. (Apache: ZooKeeperServer.processPacket, processSasl; AuthenticationHelper.java.)
 
@@ -176,7 +175,7 @@ MOST_IDS, MOST_ID_BYTES = 1000, 2 * 1024 * 1024
 
 
 class Identification:
-    """Handles authentication.
+    """Handles auth packets and SASL exchanges, and refuses clients that must authenticate first.
 
     Each method that answers a request returns True if the client must then be disconnected.
     """

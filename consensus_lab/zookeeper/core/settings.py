@@ -62,7 +62,7 @@ class Settings:
         """The most bytes of a transaction, or of a forwarded write, between the servers of an ensemble.
 
         A transaction may be longer than its request, so Apache's servers allow twice `jute.maxbuffer`, too. See
-        `large_requests` for why that is enough.
+        `requests.py` for why that is enough.
         """
         return max(LEAST_PACKET_LIMIT, 2 * self.longest_frame)
 

@@ -257,11 +257,9 @@ def read_closing(archive: InputArchive, before: int = 1) -> Closing:
     return digest, last_zxid
 
 
-# -- loading -----------------------------------------------------------------------------------------------------------
-# Builds a database from a snapshot that arrives in pieces, from a file or from a leader.
-#
-# Only the current piece is in memory besides the tree, so a snapshot of a gigabyte does not need two. `snapshot` has
-# the format, and a reader that returns its parts as values.
+# -- bytes to a database -----------------------------------------------------------------------------------------------
+# A snapshot arrives in pieces, from a file or from a leader. The functions above return all its parts as values. Here
+# only the current piece is in memory besides the tree, so a snapshot of a gigabyte does not need two.
 
 SESSION = struct.Struct(">qi")  # id, timeout
 MOST_BEHIND = 1024  # bytes behind the nodes that are read: far more than the checksums, the digest and the last zxid

@@ -224,8 +224,8 @@ class LogServer(ForwardingServer):
         del self._owners[session.id]
 
 
-# -- sessions ----------------------------------------------------------------------------------------------------------
-# Sessions on a log: they begin, move and end by its commands, and expire by its clock.
+# -- sessions on a log -------------------------------------------------------------------------------------------------
+# Sessions begin, move and end by the commands of the log, and expire by its clock.
 #
 # No server is in charge of expiry. Each command names the sessions that its sender has heard from, and carries the
 # sender's time. The log's clock follows these times, so every server expires a session at the same index. It advances

@@ -21,7 +21,7 @@ from typing import Any
 
 from consensus_lab.protocols.zab.messages import REQUEST, REVALIDATE, Txn
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
-from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Served
+from consensus_lab.zookeeper.core.connection import HEADER_SIZE, Connection, Served
 from consensus_lab.zookeeper.core.data_node import STAT
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.database import Database
@@ -38,12 +38,13 @@ from consensus_lab.zookeeper.core.sessions import Session, SessionTracker, passw
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.wire.errors import Code
+from consensus_lab.zookeeper.wire.framing import REPLY
 from consensus_lab.zookeeper.wire.jute import JuteError, encode
 from consensus_lab.zookeeper.wire.numbers import LONG_MASK
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, SyncRequest
 
-_timeout = struct.Struct(">i").pack
+_int = struct.Struct(">i").pack
 
 CREATING = frozenset({OpCode.create, OpCode.create2, OpCode.multi})
 """Requests that may create an ephemeral node. Such a node needs a session that all servers know."""
@@ -186,7 +187,7 @@ class ForwardingProcessor:
 
     def process(self, request: Request) -> None:
         """Forward the beginning or end of a session."""
-        data = _timeout(request.record.timeout) if request.type == OpCode.create_session else b""
+        data = _int(request.record.timeout) if request.type == OpCode.create_session else b""
         asked = Asked(request.connection, request.session_id, int(request.type), request.ids, request.now)
         self.forward(asked, [(request.xid, data)])
 
@@ -313,16 +314,10 @@ class ReturningClients(SessionOpening):
         self._chain.final.finish_session(connection, valid=valid)
 
 
-# -- commit processor --------------------------------------------------------------------------------------------------
-# Applies committed transactions on a learner, and answers those that its own clients have asked for.
-#
-# The leader receives the requests of a session in order. So a transaction with the cxid of the oldest waiting request
-# of its session is the answer to that request.
-#
+# -- applying what was committed ---------------------------------------------------------------------------------------
 # Transactions come in batches: those of other servers' clients, and those that one client here has sent together. A
-# batch is applied and answered at once. (Apache: CommitProcessor.java, FinalRequestProcessor.java.)
-
-_int = struct.Struct(">i").pack
+# batch is applied at once, and the clients here that have asked for a part of it are answered. (Apache:
+# CommitProcessor.java, FinalRequestProcessor.java.)
 
 
 class CommitProcessor:

@@ -1,4 +1,8 @@
-"""Messages of a ZooKeeper ensemble that the protocol ZAB does not have, such as several requests in one message."""
+"""Messages of a ZooKeeper ensemble that the protocol ZAB does not have, and the error for invalid ones.
+
+`Requests` is several requests in one message. By most of the others, a running server tells its own process what only
+it can see: how its connection fares, or that too much waits in memory for the disk.
+"""
 
 from __future__ import annotations
 
@@ -37,10 +41,6 @@ class StillComing:
     """A learner's own server reports that more of what it lacks has arrived from the leader."""
 
 
-# -- pacing ------------------------------------------------------------------------------------------------------------
-# Messages by which a running server tells its process that too much waits in memory for the disk.
-
-
 @message
 class WriteSoFar:
     """A learner has received megabytes, and is not up to date yet. `in_epoch`: whether NEWLEADER was among them."""
@@ -51,10 +51,6 @@ class WriteSoFar:
 @message
 class DiskStalled:
     """A leader has proposed nothing for syncLimit, because its own disk is far behind."""
-
-
-# -- errors ------------------------------------------------------------------------------------------------------------
-# The error for invalid data from another server.
 
 
 class PeerError(Exception):

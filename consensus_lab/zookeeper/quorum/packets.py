@@ -1,9 +1,8 @@
 """Converts the messages of ZAB to and from the bytes that Apache's learners and leaders exchange.
 
 A packet has a type, a zxid, data and a list of ids, but no total length. Consecutive proposals, commits,
-acknowledgements or requests that arrive in one read become one message: a batch (see `batches`). After SNAP comes
-a whole tree that is not in a packet; `snapshot_stream` reads it. (Apache: QuorumPacket, Leader.java,
-LearnerHandler.java.)
+acknowledgements or requests that arrive in one read become one message: a batch (see `batches`). After SNAP comes a
+whole tree that is not in a packet; `snapshots` reads it. (Apache: QuorumPacket, Leader.java, LearnerHandler.java.)
 """
 
 from __future__ import annotations
@@ -29,10 +28,26 @@ from consensus_lab.zookeeper.quorum.txn_check import TYPE, check_txn
 from consensus_lab.zookeeper.wire.framing import Gathering
 from consensus_lab.zookeeper.wire.jute import NULL, JuteError
 
-# -- identities --------------------------------------------------------------------------------------------------------
-# The list at the end of a packet: who the client of a forwarded write has proven to be, as schemes and ids.
-#
-# Encoding and decoding are cached, because the same few lists occur again and again. (Apache: QuorumPacket.authinfo.)
+PROTOCOL = 0x10000
+REQUEST, PROPOSAL, ACK, COMMIT, PING, REVALIDATE, SYNC, INFORM, COMMITANDACTIVATE = range(1, 10)
+NEWLEADER, FOLLOWERINFO, UPTODATE, DIFF, TRUNC, SNAP, OBSERVERINFO, LEADERINFO, ACKEPOCH, INFORMANDACTIVATE = range(
+    10, 20
+)
+
+_head = struct.Struct(">iqi")  # type, zxid, length of the data (-1: none)
+_bare = struct.Struct(">iqii")  # a packet without data and ids
+_int = struct.Struct(">i")
+_txn = struct.Struct(">qiq")  # a transaction begins with its session, cxid and zxid
+_info = struct.Struct(">qiq")  # sid, protocol, version of the configuration
+_request = struct.Struct(">qii")  # session, cxid, type
+_touched = struct.Struct(">qi")  # session, timeout
+_validity = struct.Struct(">q?")
+_leader = struct.Struct(">q")
+
+
+# -- the list of ids at the end of a packet ----------------------------------------------------------------------------
+# It says who the client of a forwarded write has proven to be, as schemes and ids. Encoding and decoding are cached,
+# because the same few lists occur again and again. (Apache: QuorumPacket.authinfo.)
 
 
 @lru_cache(maxsize=1024)
@@ -70,25 +85,6 @@ def end_of_ids(data: bytes, start: int, longest: int) -> int:
             raise PeerError(f"it announces an identity of {length} bytes")
         at += _int.size + length
     return at
-
-
-# -- packets -----------------------------------------------------------------------------------------------------------
-
-PROTOCOL = 0x10000
-REQUEST, PROPOSAL, ACK, COMMIT, PING, REVALIDATE, SYNC, INFORM, COMMITANDACTIVATE = range(1, 10)
-NEWLEADER, FOLLOWERINFO, UPTODATE, DIFF, TRUNC, SNAP, OBSERVERINFO, LEADERINFO, ACKEPOCH, INFORMANDACTIVATE = range(
-    10, 20
-)
-
-_head = struct.Struct(">iqi")  # type, zxid, length of the data (-1: none)
-_bare = struct.Struct(">iqii")  # a packet without data and ids
-_int = struct.Struct(">i")
-_txn = struct.Struct(">qiq")  # a transaction begins with its session, cxid and zxid
-_info = struct.Struct(">qiq")  # sid, protocol, version of the configuration
-_request = struct.Struct(">qii")  # session, cxid, type
-_touched = struct.Struct(">qi")  # session, timeout
-_validity = struct.Struct(">q?")
-_leader = struct.Struct(">q")
 
 
 # -- messages to bytes -------------------------------------------------------------------------------------------------

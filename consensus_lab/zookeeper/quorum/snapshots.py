@@ -1,7 +1,8 @@
-"""Reads the tree that a leader sends after SNAP, piece by piece, so that a large tree does not block the server.
+"""The tree that a leader sends after SNAP: how a learner reads it, and how many may be sent it at once.
 
-The stream has the format of a snapshot file, from behind the header to the first checksum, and ends with a signature.
-(Apache: LearnerHandler.java, Learner.syncWithLeader, SerializeUtils.java.)
+It is read piece by piece, so that a large tree does not block the server. The stream has the format of a snapshot file,
+from behind the header to the first checksum, and ends with a signature. (Apache: LearnerHandler.java,
+Learner.syncWithLeader, SerializeUtils.java.)
 """
 
 from __future__ import annotations
@@ -51,9 +52,7 @@ class SnapshotStream:
         return behind[len(SIGNATURE) :]
 
 
-# -- snapshot limit ----------------------------------------------------------------------------------------------------
-# Limits how many observers are sent the whole tree at the same time.
-#
+# -- how many observers are sent the tree at once ----------------------------------------------------------------------
 # Each tree costs its sender a child process, a temporary file and a share of its network. Fifty empty observers that
 # start together would slow down the writes of all clients. So one that is too many is disconnected, and calls again.
 # Followers count, but are never sent away: the quorum may need them. (Apache: LearnerSyncThrottler.java.)

@@ -1,4 +1,4 @@
-"""What all recipes need: a path that may not exist yet, and a limit to how long they wait."""
+"""What all recipes need: a path that may not exist yet, a limit to how long they wait, and checks for long use."""
 
 from __future__ import annotations
 
@@ -108,8 +108,8 @@ async def within(zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any,
             raise
 
 
-# -- long use ----------------------------------------------------------------------------------------------------------
-# What only long use brings: numbers that come to their end, and nodes that somebody else has cleaned away.
+# -- what only long use brings -----------------------------------------------------------------------------------------
+# Numbers come to their end, and somebody else may clean nodes away.
 #
 # A parent counts its children in 32 bits. At the end, every sequential node gets 2147483647, or from Apache's server
 # sometimes a negative number. Such a number is neither unique nor in order, so no recipe may use it.

@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import operations
-from consensus_lab.zookeeper.client.send_thread import REPLY
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, ZnodeStat
 from consensus_lab.zookeeper.core import snapshot, txn_log_format
 from consensus_lab.zookeeper.core.acl import acl_text
@@ -30,17 +29,22 @@ from consensus_lab.zookeeper.simulation.messages import CHANGES
 from consensus_lab.zookeeper.simulation.wire import NotSimulated, request_word
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.framing import LENGTH, REPLY
 from consensus_lab.zookeeper.wire.jute import MAX_BUFFER, InputArchive, JuteError, decode
-from consensus_lab.zookeeper.wire.numbers import LONG_MASK
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, NOTIFICATION_XID, PING_XID, SET_WATCHES_XID, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse, RequestHeader, WatcherEvent
 
-__all__ = ["Piece", "explain"]
+
+class Piece(NamedTuple):
+    """One piece of a file: its offset, its bytes and their meaning."""
+
+    at: int
+    data: bytes
+    sentence: str
 
 
-# -- files -------------------------------------------------------------------------------------------------------------
-# Detects the kind of a file and explains it: a transaction log, a snapshot, or one side of a connection.
+# -- a file: a transaction log, a snapshot, or one side of a connection ------------------------------------------------
 
 HEX = re.compile(rb"\s*(?:[0-9A-Fa-f]{2}\s*)+")
 
@@ -137,9 +141,7 @@ def _kind(owner: EphemeralType) -> str:
     return tr("ephemeral node") if owner is EphemeralType.NORMAL else tr("{kind} node", kind=owner.value)
 
 
-# -- streams -----------------------------------------------------------------------------------------------------------
-# Explains one side of a client's connection, frame by frame: requests, or answers and events.
-#
+# -- one side of a client's connection, frame by frame: requests, or answers and events --------------------------------
 # An answer does not name its request. If the requests of the same connection are known, the answer is explained in
 # full; otherwise only its error code is shown.
 
@@ -224,8 +226,8 @@ def _request(body: bytes, asked: Asked) -> str:
         number = tr(WITHOUT_NUMBER[header.xid])
     try:
         record = decode_request(type, body[8:]) if len(body) > 8 else None
-        deed = request_word(type, record).deed(tr("the server"))
-        return tr("{number}: the client {deed}", number=number, deed=deed)
+        action = request_word(type, record).action(tr("the server"))
+        return tr("{number}: the client {deed}", number=number, deed=action)
     except (NotSimulated, KeyError):
         return f"{number}: {type.name}"
 
@@ -263,19 +265,10 @@ def _value(value: Any) -> str:
     return str(value)
 
 
-# -- sentences ---------------------------------------------------------------------------------------------------------
-# Describes records in sentences: transactions of a log, and requests and answers of a connection.
+# -- records in sentences ----------------------------------------------------------------------------------------------
 
 MOST_SHOWN = 60
 """The number of bytes of a node's data that are shown."""
-
-
-class Piece(NamedTuple):
-    """One piece of a file: its offset, its bytes and their meaning."""
-
-    at: int
-    data: bytes
-    sentence: str
 
 
 def transaction(logged: LoggedTxn) -> str:
@@ -316,14 +309,14 @@ def action_of(txn: Any, type: int) -> str:
                 acl=acl_text(acl or ()),
                 version=version,
             )
-    return _other_deed(txn, type)
+    return _other_action(txn, type)
 
 
 def _new(txn: Any) -> str:
     return tr("{path} with {data}{rights}", path=txn.path, data=quoted(txn.data), rights=rights(txn.acl))
 
 
-def _other_deed(txn: Any, type: int) -> str:
+def _other_action(txn: Any, type: int) -> str:
     match txn:
         case r.CheckVersionTxn(path, version):
             before = version - 1  # the log holds the next version
@@ -355,11 +348,6 @@ def rights(acl: Sequence[r.ACL] | None) -> str:
 
 def error_name(error: int) -> str:
     return Code(error).name if error in Code.__members__.values() else tr("error {error}", error=error)
-
-
-def hexadecimal(number: int) -> str:
-    """Format a number as ZooKeeper writes zxids and sessions: ``0x100001``."""
-    return f"{number & LONG_MASK:#x}"
 
 
 def moment(milliseconds: int) -> str:

@@ -25,12 +25,12 @@ from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control
-from consensus_lab.zookeeper.serve.faults.reports import SERVING, State, hexadecimal
+from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, TypedFaults
 from consensus_lab.zookeeper.serve.layout import Layout
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
-# -- server process ----------------------------------------------------------------------------------------------------
-# One server of a `LocalEnsemble`: a `Child` that runs `zk serve`, with its folder, its recording and its role.
+# -- one server: a `Child` that runs `zk serve`, with its folder, its recording and its role ---------------------------
 
 ANSWER_WITHIN = 0.5  # seconds
 WITHOUT_REASON = (0, -9, -15)  # exit codes: a clean shutdown, or somebody has used `kill`
@@ -91,7 +91,7 @@ class ServerProcess(Child):
         return next((line.removeprefix("Mode: ") for line in reply.splitlines() if "Mode: " in line), "looking")
 
 
-# -- local ensemble ----------------------------------------------------------------------------------------------------
+# -- the ensemble ------------------------------------------------------------------------------------------------------
 
 LOOK_EVERY = 0.5  # seconds
 PATIENCE = 30.0  # seconds for a typed fault: enough to find out that a leader is silent, and to elect another

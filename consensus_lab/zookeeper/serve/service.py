@@ -1,7 +1,8 @@
-"""Connects the client ports, the service and the disk, one turn of the event loop at a time.
+"""Serves clients: their ports, the limits on them, and the turns of the event loop that join them to the disk.
 
-In each turn it takes in the data that clients sent, submits the log records to the group commit, and sends the replies.
-The service (`zookeeper/core/server.py`) is pure and never waits: a write is answered in the turn after its fsync.
+In each turn `Service` takes in the data that clients sent, submits the log records to the group commit, and sends the
+replies. The service (`zookeeper/core/server.py`) is pure and never waits: a write is answered in the turn after its
+fsync.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from heapq import nsmallest
 from typing import Any, ClassVar, NamedTuple, cast
 
 from consensus_lab.zookeeper.core.acl import X509Provider
-from consensus_lab.zookeeper.core.connection import HEADER_SIZE, REPLY, Connection, Latency
+from consensus_lab.zookeeper.core.connection import HEADER_SIZE, Connection, Latency
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.settings import Now
@@ -31,6 +32,7 @@ from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5
 from consensus_lab.zookeeper.serve.security.tls import subject_of
+from consensus_lab.zookeeper.wire.framing import REPLY
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 UNREAD = "the client does not read its replies"
@@ -361,195 +363,13 @@ def size_of_last(out: list[bytes]) -> int:
     return len(out[-1]) - LENGTH
 
 
-# -- connection limits -------------------------------------------------------------------------------------------------
-# Limits connections: per address and in total, and the rate of new sessions.
-#
-# (Apache: NIOServerCnxnFactory.java, BlueThrottle.java.)
-
-EVERYBODY = ""  # the key for all addresses together
-
-
-class BlueThrottle:
-    """Limits the rate of new sessions by tokens: there are some at first, and more come as time passes.
-
-    If the number of tokens is not set, there is no limit. With a freeze time, some clients are refused at random even
-    while there are tokens, so that the server does not accept all clients up to the last token and none after it. Once
-    per freeze time the probability changes: it rises if all tokens are used, and falls if enough are left. (Feng et
-    al.: BLUE, a new class of active queue management algorithms.) Times are ms on a monotonic clock.
-    """
-
-    def __init__(self, settings: Settings, now: int, draw: Callable[[], float] = random.random) -> None:
-        weighed = max(settings.throttle_global_weight, settings.throttle_local_weight)
-        weight = weighed if settings.throttle_weighed else 1
-        self.most = settings.throttle_tokens * weight
-        self.tokens = self.most
-        self.drop = 0.0  # the probability that a client is refused
-        self._fill_count = settings.throttle_fill_count * weight
-        self._weight = weight
-        self._settings = settings
-        self._draw = draw
-        self._filled = self._frozen = now
-
-    @property
-    def deficit(self) -> int:
-        """The number of used tokens."""
-        return self.most - self.tokens
-
-    def need(self, session_id: int) -> int:
-        """The number of tokens that a client needs: a new session (id 0) and an old one have different weights."""
-        if session_id and self._settings.throttle_weighed:
-            return max(self._settings.throttle_renew_weight, self._settings.throttle_local_weight)
-        return self._weight
-
-    def admit(self, need: int, now: int) -> bool:
-        """Return whether a client may open its session.
-
-        It may if there are enough tokens and the random refusal does not hit it.
-        """
-        if not self.most:
-            return True
-        self._fill(now)
-        if (self._settings.throttle_freeze_time != -1 and not self._spares(now)) or self.tokens < need:
-            return False
-        self.tokens -= need
-        return True
-
-    def _fill(self, now: int) -> None:
-        passed, time = now - self._filled, self._settings.throttle_fill_time
-        if passed > time:
-            self.tokens = min(self.tokens + passed * self._fill_count // time, self.most)
-            self._filled = now
-
-    def _spares(self, now: int) -> bool:
-        """Return whether the random refusal lets this client pass."""
-        settings = self._settings
-        if now - self._frozen > settings.throttle_freeze_time:
-            if not self.tokens:
-                self.drop = min(self.drop + settings.throttle_drop_increase, 1.0)
-            elif self.deficit <= round(self.most * settings.throttle_decrease_ratio):
-                self.drop = max(self.drop - settings.throttle_drop_decrease, 0.0)
-            self._frozen = now
-        return self._draw() >= self.drop
-
-
-class Admission:
-    """Counts connections by address. A limit of 0 or less means no limit.
-
-    The log gets one line per refused address; the next one comes only after that address has closed all its
-    connections.
-    """
-
-    def __init__(self, per_address: int, in_all: int) -> None:
-        self.per_address = per_address
-        self._in_all = in_all
-        self._by_address: Counter[str] = Counter()
-        self._reported: set[str] = set()
-
-    def admit(self, address: str) -> bool:
-        """Return whether one more connection from this address is allowed. If so, count it until `leave`."""
-        if 0 < self._in_all <= self._by_address.total():
-            self._tell(EVERYBODY, address, f"there are {self._in_all} connections, and maxCnxns")
-            return False
-        if 0 < self.per_address <= self._by_address[address]:
-            self._tell(address, address, f"it has {self.per_address} connections, and maxClientCnxns")
-            return False
-        self._by_address[address] += 1
-        return True
-
-    def leave(self, address: str) -> None:
-        self._by_address[address] -= 1
-        if not self._by_address[address]:
-            del self._by_address[address]
-            self._reported -= {address, EVERYBODY}
-
-    def _tell(self, concerned: str, address: str, reason: str) -> None:
-        if concerned not in self._reported:
-            self._reported.add(concerned)
-            LOG.warning("network: connection from %s refused: %s does not allow more", address, reason)
-
-
-# -- request throttle --------------------------------------------------------------------------------------------------
-# Delays requests while too many are in process. They wait in order until there are fewer.
-#
-# Only active if request_throttle_max_requests is set. The queue holds parts of streams, not requests: everything that a
-# client sends together is processed together. Apache's stall time has no effect here, because no thread sleeps: waiting
-# parts continue as soon as they may. (Apache: RequestThrottler.java, Request.isStale.)
-
-
-class Part(NamedTuple):
-    """A part of a client's stream, and its arrival time (ms on the monotonic clock)."""
-
-    connection: Connection
-    data: bytes
-    came: int
-
-
-class RequestThrottle:
-    """The waiting parts. Callers pass the current number of requests in process."""
-
-    def __init__(self, settings: Settings, metrics: Metrics) -> None:
-        self.drops_stale = settings.request_throttle_drop_stale
-        self._most = settings.request_throttle_most
-        self._checks_connection = settings.stale_connection_check
-        self._checks_latency = settings.stale_latency_check
-        self._patience = settings.throttled_op_wait
-        self._metrics = metrics
-        self._waiting: deque[Part] = deque()
-
-    def __len__(self) -> int:
-        """The number of waiting parts."""
-        return len(self._waiting)
-
-    def stalls(self, in_process: int) -> bool:
-        """Return whether new data must wait. It also waits if older data is waiting."""
-        return 0 < self._most <= in_process or bool(self._waiting)
-
-    def hold(self, connection: Connection, data: bytes, now: int) -> None:
-        """Add a part to the queue."""
-        self._metrics.counters["request_throttle_wait_count"].add()
-        self._waiting.append(Part(connection, data, now))
-
-    def free(self, in_process: int) -> Part | None:
-        """Remove and return the next part that may continue, or None."""
-        return self._waiting.popleft() if self._waiting and in_process < self._most else None
-
-    def forget(self, connection: Connection) -> list[bytes]:
-        """Remove the parts of a client that has disconnected.
-
-        Returns them in order, or nothing if they are dropped as stale.
-        """
-        parts = [part.data for part in self._waiting if part.connection is connection]
-        self._waiting = deque(part for part in self._waiting if part.connection is not connection)
-        return [] if self._counts_as_dropped(self._checks_connection, len(parts)) else parts
-
-    def is_stale(self, part: Part, now: int) -> bool:
-        """Return whether a part waited longer than its session's timeout and is dropped.
-
-        Its client must then be disconnected.
-        """
-        self._metrics.summaries["request_throttle_queue_time_ms"].add(now - part.came)
-        return self._counts_as_dropped(self._checks_latency and now - part.came > part.connection.timeout, 1)
-
-    def _counts_as_dropped(self, stale: bool, parts: int) -> bool:
-        """Count these parts if they are stale. Returns whether to drop them."""
-        name = "stale_requests_dropped" if self.drops_stale else "stale_requests"
-        self._metrics.counters[name].add(parts * stale)
-        return stale and self.drops_stale
-
-    def is_late(self, part: Part, now: int) -> bool:
-        """Return whether a part waited so long that its requests must be refused (throttled_op_wait_time)."""
-        return 0 < self._patience < now - part.came
-
-
-# -- client port -------------------------------------------------------------------------------------------------------
-# The port for clients: moves bytes between sockets and the service, without reading what they mean.
+# -- the port for clients ----------------------------------------------------------------------------------------------
+# It moves bytes between sockets and the service, without reading what they mean.
 #
 # All data that arrives in one turn of the event loop is handled together: the service reads it, its log records go to
 # disk in one batch, and each connection gets its replies in one write. There is no task per request or per client. If a
 # client does not read its replies, the server stops reading its requests; if too many unread bytes pile up for it, the
-# server closes the connection.
-#
-# (Apache: NIOServerCnxnFactory.java, NIOServerCnxn.java.)
+# server closes the connection. (Apache: NIOServerCnxnFactory.java, NIOServerCnxn.java.)
 
 WORD = 4  # bytes: a four-letter word, or the length of a first frame
 MOST_UNSENT = 64 * 1024 * 1024  # bytes that a client may leave unread, besides one node's data; then it is cut off
@@ -731,3 +551,181 @@ def subject_behind(transport: asyncio.BaseTransport) -> str | None:
     secured = transport.get_extra_info("ssl_object")
     certificate = secured.getpeercert() if secured is not None else None
     return subject_of(certificate) if certificate else None
+
+
+# -- limits on connections, per address and in total, and on the rate of new sessions ----------------------------------
+# (Apache: NIOServerCnxnFactory.java, BlueThrottle.java.)
+
+EVERYBODY = ""  # the key for all addresses together
+
+
+class BlueThrottle:
+    """Limits the rate of new sessions by tokens: there are some at first, and more come as time passes.
+
+    If the number of tokens is not set, there is no limit. With a freeze time, some clients are refused at random even
+    while there are tokens, so that the server does not accept all clients up to the last token and none after it. Once
+    per freeze time the probability changes: it rises if all tokens are used, and falls if enough are left. (Feng et
+    al.: BLUE, a new class of active queue management algorithms.) Times are ms on a monotonic clock.
+    """
+
+    def __init__(self, settings: Settings, now: int, draw: Callable[[], float] = random.random) -> None:
+        weighed = max(settings.throttle_global_weight, settings.throttle_local_weight)
+        weight = weighed if settings.throttle_weighed else 1
+        self.most = settings.throttle_tokens * weight
+        self.tokens = self.most
+        self.drop = 0.0  # the probability that a client is refused
+        self._fill_count = settings.throttle_fill_count * weight
+        self._weight = weight
+        self._settings = settings
+        self._draw = draw
+        self._filled = self._frozen = now
+
+    @property
+    def deficit(self) -> int:
+        """The number of used tokens."""
+        return self.most - self.tokens
+
+    def need(self, session_id: int) -> int:
+        """The number of tokens that a client needs: a new session (id 0) and an old one have different weights."""
+        if session_id and self._settings.throttle_weighed:
+            return max(self._settings.throttle_renew_weight, self._settings.throttle_local_weight)
+        return self._weight
+
+    def admit(self, need: int, now: int) -> bool:
+        """Return whether a client may open its session.
+
+        It may if there are enough tokens and the random refusal does not hit it.
+        """
+        if not self.most:
+            return True
+        self._fill(now)
+        if (self._settings.throttle_freeze_time != -1 and not self._spares(now)) or self.tokens < need:
+            return False
+        self.tokens -= need
+        return True
+
+    def _fill(self, now: int) -> None:
+        passed, time = now - self._filled, self._settings.throttle_fill_time
+        if passed > time:
+            self.tokens = min(self.tokens + passed * self._fill_count // time, self.most)
+            self._filled = now
+
+    def _spares(self, now: int) -> bool:
+        """Return whether the random refusal lets this client pass."""
+        settings = self._settings
+        if now - self._frozen > settings.throttle_freeze_time:
+            if not self.tokens:
+                self.drop = min(self.drop + settings.throttle_drop_increase, 1.0)
+            elif self.deficit <= round(self.most * settings.throttle_decrease_ratio):
+                self.drop = max(self.drop - settings.throttle_drop_decrease, 0.0)
+            self._frozen = now
+        return self._draw() >= self.drop
+
+
+class Admission:
+    """Counts connections by address. A limit of 0 or less means no limit.
+
+    The log gets one line per refused address; the next one comes only after that address has closed all its
+    connections.
+    """
+
+    def __init__(self, per_address: int, in_all: int) -> None:
+        self.per_address = per_address
+        self._in_all = in_all
+        self._by_address: Counter[str] = Counter()
+        self._reported: set[str] = set()
+
+    def admit(self, address: str) -> bool:
+        """Return whether one more connection from this address is allowed. If so, count it until `leave`."""
+        if 0 < self._in_all <= self._by_address.total():
+            self._tell(EVERYBODY, address, f"there are {self._in_all} connections, and maxCnxns")
+            return False
+        if 0 < self.per_address <= self._by_address[address]:
+            self._tell(address, address, f"it has {self.per_address} connections, and maxClientCnxns")
+            return False
+        self._by_address[address] += 1
+        return True
+
+    def leave(self, address: str) -> None:
+        self._by_address[address] -= 1
+        if not self._by_address[address]:
+            del self._by_address[address]
+            self._reported -= {address, EVERYBODY}
+
+    def _tell(self, concerned: str, address: str, reason: str) -> None:
+        if concerned not in self._reported:
+            self._reported.add(concerned)
+            LOG.warning("network: connection from %s refused: %s does not allow more", address, reason)
+
+
+# -- the limit on requests in process ----------------------------------------------------------------------------------
+# Delays requests while too many are in process. They wait in order until there are fewer.
+#
+# Only active if request_throttle_max_requests is set. The queue holds parts of streams, not requests: everything that a
+# client sends together is processed together. Apache's stall time has no effect here, because no thread sleeps: waiting
+# parts continue as soon as they may. (Apache: RequestThrottler.java, Request.isStale.)
+
+
+class Part(NamedTuple):
+    """A part of a client's stream, and its arrival time (ms on the monotonic clock)."""
+
+    connection: Connection
+    data: bytes
+    came: int
+
+
+class RequestThrottle:
+    """The waiting parts. Callers pass the current number of requests in process."""
+
+    def __init__(self, settings: Settings, metrics: Metrics) -> None:
+        self.drops_stale = settings.request_throttle_drop_stale
+        self._most = settings.request_throttle_most
+        self._checks_connection = settings.stale_connection_check
+        self._checks_latency = settings.stale_latency_check
+        self._patience = settings.throttled_op_wait
+        self._metrics = metrics
+        self._waiting: deque[Part] = deque()
+
+    def __len__(self) -> int:
+        """The number of waiting parts."""
+        return len(self._waiting)
+
+    def stalls(self, in_process: int) -> bool:
+        """Return whether new data must wait. It also waits if older data is waiting."""
+        return 0 < self._most <= in_process or bool(self._waiting)
+
+    def hold(self, connection: Connection, data: bytes, now: int) -> None:
+        """Add a part to the queue."""
+        self._metrics.counters["request_throttle_wait_count"].add()
+        self._waiting.append(Part(connection, data, now))
+
+    def free(self, in_process: int) -> Part | None:
+        """Remove and return the next part that may continue, or None."""
+        return self._waiting.popleft() if self._waiting and in_process < self._most else None
+
+    def forget(self, connection: Connection) -> list[bytes]:
+        """Remove the parts of a client that has disconnected.
+
+        Returns them in order, or nothing if they are dropped as stale.
+        """
+        parts = [part.data for part in self._waiting if part.connection is connection]
+        self._waiting = deque(part for part in self._waiting if part.connection is not connection)
+        return [] if self._counts_as_dropped(self._checks_connection, len(parts)) else parts
+
+    def is_stale(self, part: Part, now: int) -> bool:
+        """Return whether a part waited longer than its session's timeout and is dropped.
+
+        Its client must then be disconnected.
+        """
+        self._metrics.summaries["request_throttle_queue_time_ms"].add(now - part.came)
+        return self._counts_as_dropped(self._checks_latency and now - part.came > part.connection.timeout, 1)
+
+    def _counts_as_dropped(self, stale: bool, parts: int) -> bool:
+        """Count these parts if they are stale. Returns whether to drop them."""
+        name = "stale_requests_dropped" if self.drops_stale else "stale_requests"
+        self._metrics.counters[name].add(parts * stale)
+        return stale and self.drops_stale
+
+    def is_late(self, part: Part, now: int) -> bool:
+        """Return whether a part waited so long that its requests must be refused (throttled_op_wait_time)."""
+        return 0 < self._patience < now - part.came

@@ -1,4 +1,4 @@
-"""The commands about nodes and watches, each under the usage line of zkCli."""
+"""The commands that are sent to the server, each under the usage line of zkCli."""
 
 from __future__ import annotations
 
@@ -65,6 +65,9 @@ def command(usage: str) -> Callable[[Run], Run]:
         return run
 
     return add
+
+
+# -- nodes and watches -------------------------------------------------------------------------------------------------
 
 
 @command("ls [-s] [-w] [-R] path")
@@ -232,8 +235,7 @@ async def config(context: Context, given: Given) -> None:
     context.show(f"{membership.version:x} {','.join(met)}")
 
 
-# -- rights ------------------------------------------------------------------------------------------------------------
-# The commands about rights, identities, quotas and the ensemble.
+# -- rights, identities, quotas and the ensemble -----------------------------------------------------------------------
 
 LIMITS = {"n": "count", "b": "bytes", "N": HARD_LIMITS["count"], "B": HARD_LIMITS["bytes"]}
 """The options of a quota, and the limit that each one sets."""

@@ -1,4 +1,6 @@
-"""The prompt: lines with history and completion, and watch events that are printed above what is being typed."""
+"""The prompt of `zk shell` and `zk ensemble`: lines with history and completion, and events that are printed above what
+is being typed.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from prompt_toolkit import PromptSession
 from prompt_toolkit.application import run_in_terminal
@@ -25,8 +28,10 @@ from prompt_toolkit.shortcuts import CompleteStyle
 
 from consensus_lab.language.escaping import one_line
 from consensus_lab.net.platforms.processes import is_in_foreground
-from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.commands import COMMANDS
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 
 PAUSE = 0.1
 """Seconds for which further events are collected, so that a flood of them does not get in the way of typing."""
@@ -138,8 +143,7 @@ def _discard_or_leave(event: KeyPressEvent) -> None:
         event.app.exit(exception=KeyboardInterrupt)
 
 
-# -- history -----------------------------------------------------------------------------------------------------------
-# The file with the commands of earlier shells.
+# -- the file with the commands of earlier shells ----------------------------------------------------------------------
 
 MOST_LINES = 1000
 """A shell that starts cuts the file to this length."""
@@ -187,14 +191,16 @@ def _encoded(lines: list[str]) -> bytes:
     return "".join(f"{line}\n" for line in lines).encode("utf-8", "replace")
 
 
-# -- ensemble prompt ---------------------------------------------------------------------------------------------------
-# `zk ensemble` at a terminal: the shell's prompt, with the ensemble's news printed above what is being typed.
+# -- `zk ensemble` at a terminal ---------------------------------------------------------------------------------------
+# It has the shell's prompt, with the ensemble's news printed above what is being typed.
 
 
 class EnsemblePrompt:
     """The lines that a person types to this ensemble. From now on the ensemble prints through it."""
 
     def __init__(self, ensemble: LocalEnsemble, history: Path) -> None:
+        from consensus_lab.zookeeper.serve.local_ensemble import WORDS  # `zk shell` starts sooner without it
+
         write = ensemble.say
         words = WordCompleter([*WORDS, "leader", "clients"])
         self._prompt = Prompt("ensemble> ", history, words, lambda text: write(wrapped(str(text))))

@@ -248,8 +248,8 @@ def _plain_lines(title: str) -> Iterator[str]:
     print()
 
 
-# -- drawing -----------------------------------------------------------------------------------------------------------
-# The command `tree`. It alone needs rich, which the shell in a page of the course does not have.
+# -- the command `tree` ------------------------------------------------------------------------------------------------
+# It is not in `commands`, because it needs rich, which the shell in a page of the course does not have.
 
 DEEPEST = 100
 """Levels. Each one is indented by four more columns."""

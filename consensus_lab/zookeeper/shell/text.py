@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.client import (
 )
 from consensus_lab.zookeeper.client.errors import NewConfigNoQuorumError
 from consensus_lab.zookeeper.core.acl import rights_text
-from consensus_lab.zookeeper.wire.numbers import LONG_MASK
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 REFUSALS: dict[type[ZookeeperError], str] = {
     NoNodeError: "Node does not exist",
@@ -72,15 +72,15 @@ def event_line(event: WatchedEvent) -> str:
 
 def stat_lines(stat: ZnodeStat) -> Iterator[str]:
     """Yield the lines of a node's stat."""
-    yield f"cZxid = {stat.czxid & LONG_MASK:#x}"
+    yield f"cZxid = {hexadecimal(stat.czxid)}"
     yield f"ctime = {java_date(stat.created)}"
-    yield f"mZxid = {stat.mzxid & LONG_MASK:#x}"
+    yield f"mZxid = {hexadecimal(stat.mzxid)}"
     yield f"mtime = {java_date(stat.last_modified)}"
-    yield f"pZxid = {stat.pzxid & LONG_MASK:#x}"
+    yield f"pZxid = {hexadecimal(stat.pzxid)}"
     yield f"cversion = {stat.cversion}"
     yield f"dataVersion = {stat.version}"
     yield f"aclVersion = {stat.aversion}"
-    yield f"ephemeralOwner = {stat.ephemeralOwner & LONG_MASK:#x}"
+    yield f"ephemeralOwner = {hexadecimal(stat.ephemeralOwner)}"
     yield f"dataLength = {stat.dataLength}"
     yield f"numChildren = {stat.numChildren}"
 

@@ -1,4 +1,6 @@
-"""A command's usage line, such as ``create [-s] [-t ttl] path [data]``: the only description of its arguments. Its
+"""Reads what is typed: the lines of a script, their words, and the arguments of a command.
+
+A command's usage line, such as ``create [-s] [-t ttl] path [data]``, is the only description of its arguments. Its
 help, its parser and the completion of its options are made from this line.
 """
 
@@ -82,8 +84,7 @@ class Usage:
         return Given(options, dict(zip(names, others, strict=False)))
 
 
-# -- reading -----------------------------------------------------------------------------------------------------------
-# Reads the lines of a script, and the words of a line.
+# -- the lines of a script, and the words of a line --------------------------------------------------------------------
 
 PLAIN = re.compile(r"""[^ \t\r\n'"\\]+""")
 

@@ -93,9 +93,9 @@ def cast(
         )
     if store:
         processes[STORE] = (store_kind or Store)(fenced=store == "fenced")
-    claims = WITHOUT_CLOCKS if bare else INVARIANTS
+    invariants = WITHOUT_CLOCKS if bare else INVARIANTS
     pings = _start_pings if recipe or bare else None
-    return Cast(NAME, processes, (), claims, Links.FIFO, parameters, eventually=EVENTUALLY, heartbeats=pings)
+    return Cast(NAME, processes, (), invariants, Links.FIFO, parameters, eventually=EVENTUALLY, heartbeats=pings)
 
 
 def _start_pings(process: Process, ctx: Context) -> None:
@@ -127,13 +127,12 @@ def _refuse_misfits(store: str, part: type | None, nodes: Iterable[str], played:
         refuse_unless(is_valid(path), f"nodes are paths such as /lock, not {path!r}")
 
 
-# -- late client -------------------------------------------------------------------------------------------------------
-# A client that is added to a run later.
-
-
 @dataclass(kw_only=True)
 class LateClient(ZooKeeperClient):
-    """It does nothing before ``submit c4 Connect()``, so the run until then is the same as without it."""
+    """A client that is added to a run later.
+
+    It does nothing before ``submit c4 Connect()``, so the run until then is the same as without it.
+    """
 
     def start(self, start: Start, ctx: Context) -> None:
         pass

@@ -185,9 +185,7 @@ PARTS: dict[type, Callable[[ValueFreezer, Any], Hashable]] = {
 }
 
 
-# -- frame probes ------------------------------------------------------------------------------------------------------
-# Small coroutines that test how much of a waiting frame this interpreter shows.
-#
+# -- small coroutines that test how much of a waiting frame this interpreter shows -------------------------------------
 # Python does not promise that its garbage collector sees everything in a frame. Since 3.15, for example, the position
 # of a loop over a list is a bare number on the stack, and no object. Each probe has two states that differ in one such
 # place only. If they look equal, a search would skip the second, and could prove a recipe that is wrong.

@@ -1,4 +1,4 @@
-"""The claims about recipes: no two clients are in a critical section at once, and in the end every recipe finishes."""
+"""The invariants of recipes, such as one client at a time in a critical section, and their goal: that all finish."""
 
 from __future__ import annotations
 

@@ -52,8 +52,7 @@ from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectResponse
 
-# -- client view -------------------------------------------------------------------------------------------------------
-# The visible state of a simulated client, and its reaction to a message.
+# -- what is seen of a client ------------------------------------------------------------------------------------------
 
 
 class Outcome(NamedTuple):
@@ -75,7 +74,7 @@ class RecipeLine(NamedTuple):
 
 
 class ClientView(NamedTuple):
-    """The state of a client that a screen and a claim can see."""
+    """The state of a client that a screen and an invariant can see."""
 
     state: KeeperState = KeeperState.CONNECTING
     session: int = 0
@@ -97,7 +96,7 @@ class ClientView(NamedTuple):
         return f"{self.lines[-1].module.rpartition('.')[2]}.py, line {self.lines[-1].number}" if self.lines else ""
 
 
-# -- live client -------------------------------------------------------------------------------------------------------
+# -- the client --------------------------------------------------------------------------------------------------------
 
 Recipe = Callable[[ZooKeeper], Coroutine[Any, Any, object]]
 """A recipe: a coroutine function, or a class with a coroutine `play(zk)`."""
@@ -357,7 +356,7 @@ class LiveClient:
             self._end("done" if end.value is None else f"returned {end.value!r}")
         except recipe_errors.Endless as endless:
             raise recipe_errors.no_pause(recipe_errors.place_of(endless), expired=True) from None
-        except (ZookeeperError, AssertionError) as error:  # an assertion is a claim that a search can refute
+        except (ZookeeperError, AssertionError) as error:  # a search looks for assertions that fail
             self._end(f"raised {type(error).__name__}: {error}")
         except RuntimeError as error:
             if "no running event loop" in str(error):
@@ -445,8 +444,8 @@ def _doing(view: ClientView) -> str:
     return ", ".join(view.pending) or view.ended or view.place or "nothing"
 
 
-# -- pending answer ----------------------------------------------------------------------------------------------------
-# The future that a simulated client awaits. It is done when the world delivers the answer.
+# -- the future that a simulated client awaits -------------------------------------------------------------------------
+# It is done when the world delivers the answer.
 
 
 class Unanswered:

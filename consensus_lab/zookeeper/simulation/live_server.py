@@ -2,6 +2,8 @@
 
 It is `consensus_lab.zookeeper.core.server`, unchanged, with a connection for each client. It has no clock: the process
 around it reports when a session has been silent for too long, or else each tick.
+
+Its snapshots have the bytes of a real snapshot file, and are kept in its journal.
 """
 
 from __future__ import annotations
@@ -79,7 +81,7 @@ class Znode(NamedTuple):
 
 
 class ServerView(NamedTuple):
-    """The state of the server that a screen and a claim can see."""
+    """The state of the server that a screen and an invariant can see."""
 
     nodes: tuple[Znode, ...] = ()
     data_watches: tuple[tuple[str, Address], ...] = ()
@@ -321,10 +323,6 @@ class LiveServer:
             return ()
         known = (session for session in self.server.sessions.sessions.values() if session.id in self.sessions)
         return tuple((self._owner(session.id), session.expiry - self.now.elapsed) for session in known)
-
-
-# -- snapshots ---------------------------------------------------------------------------------------------------------
-# The snapshots of the simulated server. They have the bytes of a real snapshot file, and are kept in its journal.
 
 
 def saved(database: Database) -> Saved:

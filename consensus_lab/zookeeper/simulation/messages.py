@@ -3,6 +3,9 @@
 On a real connection there are records instead (`zookeeper.wire.records`), which the real client writes and the
 real server reads. `wire.py` converts them. Requests and answers need no numbers, because each connection keeps their
 order. Fields with their default value are not shown.
+
+Each message also has sentences about itself, for the screen and for counterexamples. Stored traces name the classes, so
+they keep their names.
 """
 
 from __future__ import annotations
@@ -16,10 +19,9 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import EventType, KeeperState
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, OpCode
-
-# -- described ---------------------------------------------------------------------------------------------------------
-# Messages with sentences for the screen and for counterexamples.
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode as AddWatchMode  # lessons take these two from here
+from consensus_lab.zookeeper.wire.opcodes import CreateMode as CreateMode
+from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 CHANGES = {
     EventType.CREATED: "{path} was created",
@@ -30,17 +32,21 @@ CHANGES = {
 
 
 class Described:
-    """A message with two sentences: `deed` for its sender, and `arrival` for its receiver."""
+    """A message with two sentences: `action` for its sender, and `arrival` for its receiver."""
 
     __slots__ = ()
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         """The sentence without its subject, such as ``asks for the children of /lock``. Each message defines this."""
         raise NotImplementedError
 
+    def deed(self, to: str) -> str:
+        """The name that `action` has in released versions and in their lessons."""
+        return self.action(to)
+
     def arrival(self, sender: str, to: str) -> str:
         """A whole sentence, such as ``c1 asks for the children of /lock``."""
-        return tr("{sender} {deed}", sender=sender, deed=self.deed(to))
+        return tr("{sender} {action}", sender=sender, action=self.action(to))
 
 
 class Compact(Described):
@@ -60,10 +66,7 @@ class Compact(Described):
         return f"{type(self).__name__}({', '.join(parts)})"
 
 
-# -- requests ----------------------------------------------------------------------------------------------------------
-# The requests of a client, short enough for a screen.
-
-# -- from a client ---------------------------------------------------------------------------------------------------
+# -- from a client -----------------------------------------------------------------------------------------------------
 
 KINDS = {
     CreateMode.PERSISTENT: "",
@@ -85,7 +88,7 @@ class Connect(Compact):
     seen: int = 0
     connection: int = 0  # the number of earlier connections of this client
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         if self.session:
             return tr("asks {to} to continue its session {session}", to=to, session=self.session)
         return tr("asks {to} for a session", to=to)
@@ -99,7 +102,7 @@ class Create(Compact):
     data: bytes = b""
     acl: str = ""  # the access control list, as zkCli writes it; empty: every client may do everything
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("asks to create the {kind}node {path}", kind=tr(KINDS.get(self.mode, "")), path=self.path)
 
 
@@ -109,7 +112,7 @@ class Delete(Compact):
     path: str
     version: int = -1
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("asks to delete {path}{condition}", path=self.path, condition=_if_version(self.version))
 
 
@@ -120,7 +123,7 @@ class SetData(Compact):
     data: bytes = b""
     version: int = -1
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         condition = _if_version(self.version)
         return tr(
             "asks to write {data} into {path}{condition}", data=_text(self.data), path=self.path, condition=condition
@@ -136,7 +139,7 @@ class Read(Compact):
     watch: bool = False
     question: ClassVar[str]
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         asks = tr(self.question, path=self.path)
         return tr("{asks} and watches it", asks=asks) if self.watch else asks
 
@@ -160,7 +163,7 @@ class GetChildren(Read):
 class Sync(Compact):
     path: str
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("asks {to} to catch up with its leader", to=to)
 
 
@@ -171,7 +174,7 @@ class CheckVersion(Compact):
     path: str
     version: int
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("requires that {path} has version {version}", path=self.path, version=self.version)
 
 
@@ -181,15 +184,15 @@ class Multi(Compact):
 
     writes: tuple[Any, ...]
 
-    def deed(self, to: str) -> str:
-        return tr("at once {deeds}", deeds=tr(", and ").join(write.deed(to) for write in self.writes))
+    def action(self, to: str) -> str:
+        return tr("at once {actions}", actions=tr(", and ").join(write.action(to) for write in self.writes))
 
 
 @message
 class GetAcl(Compact):
     path: str
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("asks for the access control list of {path}", path=self.path)
 
 
@@ -199,7 +202,7 @@ class SetAcl(Compact):
     acl: str
     version: int = -1
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("asks to allow {acl} on {path}", acl=self.acl, path=self.path)
 
 
@@ -208,7 +211,7 @@ class AddWatch(Compact):
     path: str
     mode: AddWatchMode
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         if self.mode is AddWatchMode.PERSISTENT_RECURSIVE:
             return tr("asks for a persistent watch on {path} and all below it", path=self.path)
         return tr("asks for a persistent watch on {path}", path=self.path)
@@ -228,7 +231,7 @@ class SetWatches(Compact):
     def on_arrow(self) -> str:
         return f"SetWatches (zxid {self.seen})"
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         paths = dict.fromkeys((*self.data, *self.exist, *self.child, *self.persistent, *self.recursive))
         return tr("watches {paths} again", paths=", ".join(paths))
 
@@ -238,7 +241,7 @@ class Auth(Compact):
     scheme: str
     credential: str
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("presents its credentials for {scheme}", scheme=self.scheme)
 
 
@@ -248,7 +251,7 @@ class Ping(Described):
 
     heartbeat = True
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("pings {to}", to=to)
 
 
@@ -256,7 +259,7 @@ class Ping(Described):
 class CloseSession(Described):
     """The client's last request. The server deletes its ephemeral nodes at once."""
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("closes its session")
 
 
@@ -284,18 +287,7 @@ def _if_version(version: int) -> str:
     return "" if version == -1 else tr(" if it has version {version}", version=version)
 
 
-# -- messages ----------------------------------------------------------------------------------------------------------
-
-__all__ = [
-    "CHANGES", "AddWatch", "AddWatchMode", "Age", "Auth", "Call", "CheckVersion", "CloseSession", "Connect",
-    "Connected", "Create", "CreateMode", "Delete", "Ended", "Event", "EventType", "Exists", "Expire", "GetAcl",
-    "GetChildren", "GetData", "HungUp", "LogRead", "Logged", "Multi", "OnDisk", "Ping", "Pong", "Refused", "Reply",
-    "Saved", "ServerTick", "SetAcl", "SetData", "SetWatches", "Slept", "Stat", "Sync", "Tick", "Turn", "Write",
-    "Written",
-]  # fmt: skip
-
-
-# -- from the server -------------------------------------------------------------------------------------------------
+# -- from the server ---------------------------------------------------------------------------------------------------
 
 
 @message
@@ -309,7 +301,7 @@ class Connected(Compact):
     def name_on_arrow(self) -> str:
         return "" if self.session else '"expired"'
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         if self.session:
             return tr("gives {to} session {session}", to=to, session=self.session)
         return tr("tells {to} that its session has expired", to=to)
@@ -349,7 +341,7 @@ class Reply(Compact):
     value: Any = None
     zxid: int = 0
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("answers {to}: {value}", to=to, value=_answer(self.value))
 
     def arrival(self, sender: str, to: str) -> str:
@@ -378,7 +370,7 @@ class Refused(Compact):
     error: str
     zxid: int = 0
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("refuses {to}: {error}", to=to, error=self.error)
 
     def arrival(self, sender: str, to: str) -> str:
@@ -396,7 +388,7 @@ class Event(Compact):
     def on_arrow(self) -> str:
         return f"Event {self.type.name} {self.path}"
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("tells {to} that {change}", to=to, change=tr(CHANGES[self.type], path=self.path))
 
     def arrival(self, sender: str, to: str) -> str:
@@ -409,7 +401,7 @@ class Pong(Described):
 
     heartbeat = True
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("answers {to}'s ping", to=to)
 
 
@@ -417,14 +409,14 @@ class Pong(Described):
 class HungUp(Described):
     """The server has closed the connection."""
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("closes the connection to {to}", to=to)
 
     def arrival(self, sender: str, to: str) -> str:
         return tr("{to} loses its connection", to=to)
 
 
-# -- the store outside ZooKeeper -------------------------------------------------------------------------------------
+# -- the store outside ZooKeeper ---------------------------------------------------------------------------------------
 
 
 @message
@@ -438,7 +430,7 @@ class Write(Described):
         """Its label on the board."""
         return tr("Write no. {token}", token=self.token)
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("writes {text!r} into {to} with number {token}", text=self.text, to=to, token=self.token)
 
 
@@ -448,7 +440,7 @@ class Written(Described):
 
     accepted: bool
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         if self.accepted:
             return tr("accepts the write of {to}", to=to)
         return tr("refuses {to}: a later holder has written", to=to)
@@ -459,7 +451,7 @@ class Written(Described):
         return tr("{to} hears that {sender} refused its write", to=to, sender=sender)
 
 
-# -- commands in a cast with a `caller` ------------------------------------------------------------------------------
+# -- commands in a cast with a `caller` --------------------------------------------------------------------------------
 
 
 @message
@@ -476,7 +468,7 @@ class Call(Compact):
     fresh: bool = False
     me: str = ""
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("has {to} call {method}", to=to, method=self.method)
 
     def arrival(self, sender: str, to: str) -> str:
@@ -490,11 +482,11 @@ class Age(Compact):
     path: str
     by: int
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("lets the versions of {path} rise by {count}", path=self.path, count=self.by)
 
 
-# -- timers and records ----------------------------------------------------------------------------------------------
+# -- timers and records ------------------------------------------------------------------------------------------------
 
 
 @message
@@ -507,7 +499,7 @@ class Tick(Described):
         is_over = process.state in (KeeperState.CLOSED, KeeperState.EXPIRED_SESSION, KeeperState.AUTH_FAILED)
         return "" if is_over else tr("a ping or a reconnect")
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("waits a while")
 
     def arrival(self, sender: str, to: str) -> str:
@@ -520,7 +512,7 @@ class Slept(Described):
 
     number: int
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("sleeps")
 
     def arrival(self, sender: str, to: str) -> str:
@@ -534,7 +526,7 @@ class Slept(Described):
 class Turn(Described):
     """A client to itself: it has entered a critical section, and other clients may act before it continues."""
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("enters a critical section")
 
     def arrival(self, sender: str, to: str) -> str:
@@ -545,7 +537,7 @@ class Turn(Described):
 class LogRead(Described):
     """The server's timer, if it opens its port too early: now it has read its log."""
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("reads its log")
 
     def arrival(self, sender: str, to: str) -> str:
@@ -558,7 +550,7 @@ class Expire(Described):
 
     session: int
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("waits for the end of session {session}", session=self.session)
 
     def arrival(self, sender: str, to: str) -> str:
@@ -580,7 +572,7 @@ class ServerTick(Described):
     def on_clock(self, process: Any) -> str:
         return tr("the check of the next bucket")
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("waits for its next tick")
 
     def arrival(self, sender: str, to: str) -> str:
@@ -593,7 +585,7 @@ class OnDisk(Described):
 
     records: int
 
-    def deed(self, to: str) -> str:
+    def action(self, to: str) -> str:
         return tr("waits for its disk")
 
     def arrival(self, sender: str, to: str) -> str:

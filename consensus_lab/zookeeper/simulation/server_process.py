@@ -185,8 +185,7 @@ class ZooKeeperServer(Process):
             ctx.send(to, reply, eager=self.detail.slow_sync)  # then the server itself holds back what needs the disk
 
 
-# -- outline -----------------------------------------------------------------------------------------------------------
-# The tree of nodes as a screen shows it: ``c1__lock__0000000000  v0  of c1  watched by c2``.
+# -- the tree as a screen shows it: ``c1__lock__0000000000  v0  of c1  watched by c2`` ---------------------------------
 
 MOST_SHOWN = 20
 """The number of characters that are shown of a node's data."""

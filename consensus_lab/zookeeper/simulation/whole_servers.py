@@ -233,8 +233,8 @@ def whole_ensemble(
         if changing:
             observers = parameters.get("observers", ())
             server.use(read_membership(line_of(each, observes=each in observers) for each in made.processes), None)
-    claims = tuple(claim for claim in made.invariants if not changing or claim is not delivered_is_kept)
-    return replace(made, processes=processes, invariants=claims)
+    invariants = tuple(each for each in made.invariants if not changing or each is not delivered_is_kept)
+    return replace(made, processes=processes, invariants=invariants)
 
 
 def line_of(address: str, *, observes: bool) -> tuple[str, str]:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import fields
 from typing import Any
 
-from consensus_lab.zookeeper.client.send_thread import REPLY
 from consensus_lab.zookeeper.client.states import EVENT_TYPES
 from consensus_lab.zookeeper.core.acl import acl_text, read_acl
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
@@ -18,7 +17,7 @@ from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.messages import Event, Refused, Reply, Stat
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import LENGTH, MULTI_END, framed_request
+from consensus_lab.zookeeper.wire.framing import LENGTH, MULTI_END, REPLY, framed_request
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
 from consensus_lab.zookeeper.wire.opcodes import (
     AUTH_XID,

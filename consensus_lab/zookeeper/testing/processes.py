@@ -1,4 +1,4 @@
-"""The processes, the ports and the folder behind a test's server or ensemble, from their start to their end.
+"""The processes, the ports, the settings and the folder behind a test's server or ensemble, from start to end.
 
 Nothing may stay behind, however the test's process ends. So each server ends when its pipe from this process closes,
 and one more process, the `janitor`, then removes the folder.
@@ -173,8 +173,7 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_let_all_go)
 
 
-# -- settings ----------------------------------------------------------------------------------------------------------
-# The lines of zoo.cfg for a server in a test: what tests usually need, and what the user has asked for.
+# -- the lines of zoo.cfg: what tests usually need, and what the user has asked for ------------------------------------
 
 DEFAULTS = {
     "tickTime": "200",

@@ -184,8 +184,8 @@ class Link:
         return bytes(data)
 
 
-# -- exchanges ---------------------------------------------------------------------------------------------------------
-# A request with its answer, as the relay saw them: how to know the request again in another run, and its words.
+# -- a request with its answer, as the relay saw them ------------------------------------------------------------------
+# An exchange knows its request again in another run, and can say it in words.
 
 MOST_SHOWN = 24
 """The number of characters of a node's data that a report shows."""
@@ -235,9 +235,9 @@ class Exchange:
 
     def __str__(self) -> str:
         """``client 1 asks to delete /a``."""
-        return tr("client {number} {deed}", number=self.client, deed=self._deed())
+        return tr("client {number} {deed}", number=self.client, deed=self._action())
 
-    def _deed(self) -> str:
+    def _action(self) -> str:
         # imported here: the simulator is large, and only a report needs its words
         from consensus_lab.zookeeper.simulation.wire import NotSimulated, request_word
 
@@ -245,8 +245,8 @@ class Exchange:
             with suppress(NotSimulated, ValueError):
                 word, to = request_word(self.type, _shortened(self.record)), tr("the server")
                 if writes := getattr(word, "writes", None):
-                    return tr("in one transaction {deeds}", deeds=tr(", and ").join(each.deed(to) for each in writes))
-                return str(word.deed(to))
+                    return tr("in one transaction {deeds}", deeds=tr(", and ").join(each.action(to) for each in writes))
+                return str(word.action(to))
         name = OpCode(self.type).name if self.type in OpCode.__members__.values() else str(self.type)
         return tr("makes the request {request}", request=" ".join([name, *self.paths]).strip())
 

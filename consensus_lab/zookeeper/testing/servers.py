@@ -16,7 +16,7 @@ from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError, server_of, sides_of
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import BACKOFF, EVERY, LONGEST_PAUSE, SYSTEM, Control, looks
-from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo, hexadecimal
+from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo
 from consensus_lab.zookeeper.testing import real_clock
 from consensus_lab.zookeeper.testing.answers_report import Tried
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
@@ -25,6 +25,7 @@ from consensus_lab.zookeeper.testing.processes import Processes, settings_of
 from consensus_lab.zookeeper.testing.real_files import file_faker, real_files
 from consensus_lab.zookeeper.testing.relay import Relay
 from consensus_lab.zookeeper.testing.user_run import Test, caller, last_session_of
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
@@ -383,51 +384,7 @@ def is_client(given: object) -> bool:
     return hasattr(given, "client_id")
 
 
-# -- slow faults -------------------------------------------------------------------------------------------------------
-# The time that a fault takes is not held against the sessions, so that a test has the same result on a busy machine.
-#
-# A restart that usually takes a second can take half a minute there. Meanwhile a client on the test's event loop sends
-# no pings, and kazoo doubles its pause after each vain attempt to connect, so it sleeps on long after the servers are
-# back. The call cannot wait for the clients, because some can only return when it has ended. The servers wait instead
-# (`inside/own_orders.py`). Time that the test itself lets pass between two faults earns nothing.
-
-LONGEST_GRACE = 1.5 * LONGEST_PAUSE  # seconds; kazoo lengthens a pause at random, by up to 40%
-
-
-class SparingControl(Control):
-    """Spares the sessions of connected clients during each change to the servers, and for a while after it."""
-
-    def __init__(self, children: Mapping[int, Child], folder: Path) -> None:
-        super().__init__(children, folder)
-        self._spent: dict[int, float] = {}  # by session: the seconds that faults have taken since its client was seen
-
-    def clear(self) -> None:
-        super().clear()
-        self._spent.clear()
-
-    @contextmanager
-    def _changing(self) -> Iterator[None]:
-        with self._lock:
-            began = real_clock()
-            spent = {id: seconds for id, seconds in self._spent.items() if seconds < LONGEST_GRACE}
-            for connected, alive, dropped in self._ask_all("connections", paused=True).values():
-                spent = dict.fromkeys([*connected, *dropped], 0.0) | spent | dict.fromkeys(alive, 0.0)
-            self._spare(dict.fromkeys(spent, inf))
-            try:
-                with super()._changing():
-                    yield
-            finally:
-                taken = real_clock() - began
-                self._spent = {id: seconds + taken for id, seconds in spent.items()}
-                self._spare({id: min(BACKOFF * seconds, LONGEST_GRACE) for id, seconds in self._spent.items()})
-
-    def _spare(self, seconds: Mapping[int, float]) -> None:
-        for child in self.children.values():
-            child.tell("spare", list(seconds.items()))
-
-
-# -- single ------------------------------------------------------------------------------------------------------------
-# One server for a test: what `server()` and the fixture `zookeeper` give.
+# -- one server: what `server()` and the fixture `zookeeper` give ------------------------------------------------------
 
 ONLY = 1  # its number
 OF_ENSEMBLES = ("servers", "leader", "followers", "host_of", "partition")
@@ -493,8 +450,7 @@ class Server(Servers):
         return bool(self._processes.children[ONLY].ask("renew", not new_ports))
 
 
-# -- several -----------------------------------------------------------------------------------------------------------
-# An ensemble for a test: what `ensemble()` and the fixture `zookeeper_ensemble` give.
+# -- an ensemble: what `ensemble()` and the fixture `zookeeper_ensemble` give ------------------------------------------
 
 
 class Ensemble(Servers):
@@ -599,3 +555,46 @@ class Ensemble(Servers):
         if not last or not all(child.ask("empty_at", last) for child in children):
             return False
         return all(child.ask("open_doors", processes.client_ports[sid]) for sid, child in processes.children.items())
+
+
+# -- sparing the sessions during a slow fault --------------------------------------------------------------------------
+# The time that a fault takes is not held against the sessions, so that a test has the same result on a busy machine.
+#
+# A restart that usually takes a second can take half a minute there. Meanwhile a client on the test's event loop sends
+# no pings, and kazoo doubles its pause after each vain attempt to connect, so it sleeps on long after the servers are
+# back. The call cannot wait for the clients, because some can only return when it has ended. The servers wait instead
+# (`inside/own_orders.py`). Time that the test itself lets pass between two faults earns nothing.
+
+LONGEST_GRACE = 1.5 * LONGEST_PAUSE  # seconds; kazoo lengthens a pause at random, by up to 40%
+
+
+class SparingControl(Control):
+    """Spares the sessions of connected clients during each change to the servers, and for a while after it."""
+
+    def __init__(self, children: Mapping[int, Child], folder: Path) -> None:
+        super().__init__(children, folder)
+        self._spent: dict[int, float] = {}  # by session: the seconds that faults have taken since its client was seen
+
+    def clear(self) -> None:
+        super().clear()
+        self._spent.clear()
+
+    @contextmanager
+    def _changing(self) -> Iterator[None]:
+        with self._lock:
+            began = real_clock()
+            spent = {id: seconds for id, seconds in self._spent.items() if seconds < LONGEST_GRACE}
+            for connected, alive, dropped in self._ask_all("connections", paused=True).values():
+                spent = dict.fromkeys([*connected, *dropped], 0.0) | spent | dict.fromkeys(alive, 0.0)
+            self._spare(dict.fromkeys(spent, inf))
+            try:
+                with super()._changing():
+                    yield
+            finally:
+                taken = real_clock() - began
+                self._spent = {id: seconds + taken for id, seconds in spent.items()}
+                self._spare({id: min(BACKOFF * seconds, LONGEST_GRACE) for id, seconds in self._spent.items()})
+
+    def _spare(self, seconds: Mapping[int, float]) -> None:
+        for child in self.children.values():
+            child.tell("spare", list(seconds.items()))

@@ -230,8 +230,7 @@ def _stop_kazoo(ports: Collection[int], spared: Collection[object]) -> None:
             client.close()
 
 
-# -- other threads -----------------------------------------------------------------------------------------------------
-# The threads that a user's test has besides its own: where they are, and whether they will let Python exit.
+# -- the test's other threads: where they are, and whether they will let Python exit -----------------------------------
 
 OURS = str(Path(__file__).parents[2])
 PYTHONS = sysconfig.get_path("stdlib")

@@ -15,6 +15,8 @@ from consensus_lab.zookeeper.wire.records import MultiHeader
 LENGTH = struct.Struct(">i")
 HEAD = struct.Struct(">iii")
 """The beginning of every request: the length of the rest, xid, type."""
+REPLY = struct.Struct(">iiqi")
+"""The beginning of every reply: the length of the rest, xid, zxid, error."""
 MULTI_END = encode(MultiHeader(-1, True, -1))
 """Follows the last part of a multi, in its request and in its reply."""
 

@@ -247,11 +247,10 @@ NULL = _INT.pack(-1)
 """An encoded null: for a buffer, a ustring or a vector."""
 
 
-# -- layouts -----------------------------------------------------------------------------------------------------------
-# Precompiled structs for records that contain one piece of variable length: one call is faster than five.
-#
-# A struct has a fixed size, so there is one for each length, created at its first use. They are only an optimization of
-# the general codec (`jute`); tests compare the two.
+# -- precompiled structs -----------------------------------------------------------------------------------------------
+# They are for records that contain one piece of variable length: one call is faster than five. A struct has a fixed
+# size, so there is one for each length, created at its first use. They are only an optimization of the general codec
+# above; tests compare the two.
 
 Layout = Callable[..., Any]
 """Packs or unpacks one record."""

@@ -1,4 +1,4 @@
-"""Java's integers, for places where their overflow is visible to clients."""
+"""Java's integers, for places where their overflow or their sign is visible to clients."""
 
 from __future__ import annotations
 
@@ -16,3 +16,8 @@ def int32(number: int) -> int:
 def int64(number: int) -> int:
     """Convert a number to a Java long, with its overflow."""
     return (number + 0x8000000000000000) % 0x10000000000000000 - 0x8000000000000000
+
+
+def hexadecimal(number: int) -> str:
+    """Format a number as ZooKeeper writes zxids and sessions: ``0x100001``."""
+    return f"{number & LONG_MASK:#x}"

@@ -1,4 +1,4 @@
-"""Every record of ``zookeeper.jute``, declared once. Each module here corresponds to one module there.
+"""Every record of ``zookeeper.jute``, declared once. Each section here corresponds to one module there.
 
 Field names are Apache's, in Python's spelling.
 """
@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from consensus_lab.zookeeper.wire.jute import Boolean, Buffer, Int, Long, Ustring, Vector, record
 
-# -- data --------------------------------------------------------------------------------------------------------------
-# Records that clients and servers share: access control lists and Stat, as in `org.apache.zookeeper.data`.
+# -- what clients and servers share: `org.apache.zookeeper.data` -------------------------------------------------------
 
 
 @record
@@ -57,8 +56,7 @@ class ClientInfo:
     user: Ustring
 
 
-# -- proto -------------------------------------------------------------------------------------------------------------
-# Requests and responses of the client port, as in `org.apache.zookeeper.proto`.
+# -- requests and responses of the client port: `org.apache.zookeeper.proto` -------------------------------------------
 
 
 @record
@@ -341,8 +339,7 @@ class WhoAmIResponse:
     client_info: Vector[ClientInfo]
 
 
-# -- txn ---------------------------------------------------------------------------------------------------------------
-# Transactions in the log and in proposals, in the order of `org.apache.zookeeper.txn`.
+# -- transactions in the log and in proposals: `org.apache.zookeeper.txn` ----------------------------------------------
 
 
 @record
@@ -445,8 +442,7 @@ class MultiTxn:
     txns: Vector[Txn]
 
 
-# -- quorum ------------------------------------------------------------------------------------------------------------
-# The messages between the servers of an ensemble, as in `org.apache.zookeeper.server.quorum`.
+# -- messages between the servers of an ensemble: `org.apache.zookeeper.server.quorum` ---------------------------------
 
 
 @record
@@ -471,8 +467,7 @@ class QuorumAuthPacket:
     token: Buffer | None
 
 
-# -- persistence -------------------------------------------------------------------------------------------------------
-# The header of the files in the data directory, as in `org.apache.zookeeper.server.persistence`.
+# -- the header of the files in the data directory: `org.apache.zookeeper.server.persistence` --------------------------
 
 
 @record

@@ -1,7 +1,7 @@
 """Read requests: they do not change the tree, and are answered from it without a transaction.
 
 Each has a method that makes the body of its reply; `answer` does the common work. The most frequent reads have a fast
-path in `hot`. (Apache: FinalRequestProcessor.java.)
+path, `HotReads`. (Apache: FinalRequestProcessor.java.)
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 from consensus_lab.zookeeper.core.acl import user_of
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
 from consensus_lab.zookeeper.core.authority import Authority
-from consensus_lab.zookeeper.core.connection import REPLY, Connection
+from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import Op, decode_request
@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
-from consensus_lab.zookeeper.wire.framing import MULTI_END
+from consensus_lab.zookeeper.wire.framing import MULTI_END, REPLY
 from consensus_lab.zookeeper.wire.jute import MAX_BUFFER, InputArchive, JuteError, encode
 from consensus_lab.zookeeper.wire.opcodes import PING_XID, AddWatchMode, EventType, OpCode, Perms, WatcherType
 from consensus_lab.zookeeper.wire.paths import ROOT
@@ -257,9 +257,9 @@ WAYS: dict[int, Callable[[Reads, Connection, Any], bytes]] = {
 
 
 # -- the fast path -----------------------------------------------------------------------------------------------------
-# The fast path for the most frequent reads: it decodes and answers them with precompiled structs.
+# The most frequent reads are decoded and answered with precompiled structs.
 #
-# The results equal those of the general codec and `reads`; a property test compares them. Everything unusual is left to
+# The results equal those of the general codec and `Reads`; a property test compares them. Everything unusual is left to
 # the general code: null, invalid text, a missing node, or a node that not everyone may read.
 #
 # The two decoders at the end serve the writes that `hot_writes` leaves to the general path, such as the sequential and

@@ -18,10 +18,7 @@ from typing import Any
 
 from consensus_lab.zookeeper.serve.configuration.properties import trimmed
 
-# -- value kinds -------------------------------------------------------------------------------------------------------
-# The kinds of values in a configuration: how each is read, and which values are allowed.
-#
-# `settings.py` assigns a kind to every key.
+# -- kinds of values: how each is read, and which values are allowed ---------------------------------------------------
 
 MOST = 2**31 - 1
 DEFAULT = object()
@@ -188,7 +185,7 @@ PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 METRICS = exactly(**{name: name for name in (DEFAULT_METRICS, NO_METRICS, PROMETHEUS)})
 
 
-# -- settings ----------------------------------------------------------------------------------------------------------
+# -- the settings, each with its kind ----------------------------------------------------------------------------------
 
 CLIENT_AUTH = choice(need="need", want="want", none="none")
 

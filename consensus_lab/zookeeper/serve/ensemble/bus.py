@@ -1,7 +1,8 @@
-"""Connects a `net.host.Host` to the other servers of its ensemble, through two ports.
+"""Connects a `net.host.Host` to the other servers of its ensemble: the bus, and its connections on the quorum port.
 
-Votes go through the election port, and everything else through the quorum port, where a learner connects to its leader.
-Opening and closing a TCP connection there stands for ZAB's messages Connect, Connected and Closed.
+Votes go through the election port (`election_port`), and everything else through the quorum port, where a learner
+connects to its leader. Opening and closing a TCP connection there stands for ZAB's messages Connect, Connected and
+Closed.
 
 A learner may connect again before its leader's process has heard that the last connection is lost. What the process
 still sends then belongs to the last one. So a new connection carries nothing until the process has answered its Connect
@@ -401,9 +402,7 @@ class QuorumBus:
         self.deliver(leader, LeaderRefuses(number))
 
 
-# -- masters -----------------------------------------------------------------------------------------------------------
-# Chooses the server that a learner connects to.
-#
+# -- the server that a learner connects to -----------------------------------------------------------------------------
 # This is the leader, or for an observer any follower if observerMasterPort is set. (Apache:
 # QuorumPeer.findLearnerMaster.)
 
@@ -442,11 +441,10 @@ class Masters:
         return [(place.host, self.port) for place in self._known.places(self.chosen)]
 
 
-# -- quorum port -------------------------------------------------------------------------------------------------------
-# One connection on the quorum port, for both ends: it carries packets between a learner and its leader.
-#
-# Packets that arrive together become as few messages as possible, and all messages of one turn leave in one write.
-# While a leader sends a tree, or the other server reads too slowly, later packets wait in order in a `Backlog`.
+# -- one connection on the quorum port ---------------------------------------------------------------------------------
+# Both ends use it: it carries packets between a learner and its leader. Packets that arrive together become as few
+# messages as possible, and all messages of one turn leave in one write. While a leader sends a tree, or the other
+# server reads too slowly, later packets wait in order in a `Backlog`.
 
 MOST_UNSENT = 4 * 1024 * 1024  # bytes in the send buffer; more wait
 MOST_UNWRITTEN = 8 * 1024 * 1024  # bytes that a learner reads before it waits for its disk
@@ -778,8 +776,8 @@ class Connection(asyncio.Protocol):
             self.transport.close()
 
 
-# -- backlog -----------------------------------------------------------------------------------------------------------
-# The packets that wait for a learner that reads slowly, or that is still being sent a tree.
+# -- packets that wait for a slow learner ------------------------------------------------------------------------------
+# Packets wait for a learner that reads slowly, or that is still being sent a tree.
 #
 # A leader commits as fast as its quickest followers write, so a slow one may fall behind by hundreds of megabytes
 # before its time is over. Apache's leader keeps them in memory. To drop the learner would save that, but then a large
@@ -848,8 +846,8 @@ class Backlog:
                 file.close()
 
 
-# -- read ahead --------------------------------------------------------------------------------------------------------
-# Reads the log files for a learner in a thread, before the leader brings it up to date.
+# -- reading the log ahead for a learner -------------------------------------------------------------------------------
+# A thread reads the log files for a learner, before the leader brings it up to date.
 #
 # A learner may lack up to 20,000 transactions that are no longer in the leader's memory. Reading them takes a good part
 # of a second, and a rule that did it would stop the whole server for so long. So they are read as soon as the learner

@@ -1,4 +1,4 @@
-"""Reads the ensemble in zoo.cfg: its servers, which one of them this server is, and the time limits.
+"""Reads the ensemble in zoo.cfg: its servers, which of them this one is, their protection, and the time limits.
 
 A configuration describes an ensemble if it has at least two voters, or one voter and ``standaloneEnabled=false``. The
 lines may be in a separate file, which ``dynamicConfigFile`` names. (Apache: QuorumPeerConfig.java.)
@@ -27,10 +27,8 @@ from consensus_lab.zookeeper.serve.configuration.settings import (
     number,
 )
 
-# -- protection --------------------------------------------------------------------------------------------------------
-# How the servers of an ensemble authenticate each other: with certificates (TLS), passwords (SASL), both, or neither.
-#
-# (Apache: QuorumPeerConfig.java.)
+# -- how servers authenticate each other -------------------------------------------------------------------------------
+# They use certificates (TLS), passwords (SASL), both, or neither.
 
 SASL = "quorum.auth.enableSasl"
 OF_CALLERS, OF_ITSELF = "quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl"
@@ -90,7 +88,7 @@ def read_protection(given: Mapping[str, Property], on: Callable[[str], bool]) ->
     )
 
 
-# -- config ------------------------------------------------------------------------------------------------------------
+# -- the ensemble ------------------------------------------------------------------------------------------------------
 
 LIMIT = number(1)
 SERVER = re.compile(r"server\.[0-9]+")
@@ -231,11 +229,9 @@ def remarks_on_role(given: Mapping[str, Property], me: Member) -> Iterator[str]:
         yield f"{item.where}: peerType is {cited(item.value)}, but server.{me.sid} is {role}, and that line counts"
 
 
-# -- server lines ------------------------------------------------------------------------------------------------------
-# Finds the lines ``server.N`` in zoo.cfg, or in the file that ``dynamicConfigFile`` names.
-#
-# The line of this server may contain its address for clients, after a semicolon. (Apache: QuorumPeerConfig.java,
-# setupClientPort.)
+# -- the lines ``server.N`` --------------------------------------------------------------------------------------------
+# They stand in zoo.cfg, or in the file that ``dynamicConfigFile`` names. The line of this server may contain its
+# address for clients, after a semicolon. (Apache: QuorumPeerConfig.java, setupClientPort.)
 
 ABOUT_SERVERS = re.compile(r"(server|group|weight)\.|version$")
 WITHOUT_DOT = re.compile(r"(group|weight)(?!\.)")

@@ -310,7 +310,7 @@ def sid_of(address: Address) -> int:
     return int(address[1:])
 
 
-# -- early votes -------------------------------------------------------------------------------------------------------
+# -- votes that reach a follower too early -----------------------------------------------------------------------------
 # Holds back, for a moment, the votes that a follower gets from servers that look for a leader.
 #
 # When a leader ends, its followers notice it some milliseconds apart. A follower that has not noticed it yet would

@@ -285,9 +285,7 @@ def load_as_of(folder: DataDir, zxid: int, tree: DataTree) -> Database:
     raise DamagedError(f"{folder.snapshot_dir}: there is no snapshot from {zxid:#x} or earlier")
 
 
-# -- lost disk ---------------------------------------------------------------------------------------------------------
-# The data folder of an ensemble's member that has lost its disk, with db.autocreate=false.
-#
+# -- a member that has lost its disk, with db.autocreate=false ---------------------------------------------------------
 # Such a member starts, but takes no part in elections (see `quorum.lost_data`). Its file currentEpoch says -1, as on
 # Apache's server. A learner writes that file last, after the leader's tree and transactions. So a member that crashes
 # while it fetches them still knows at its next start that it must not vote, whatever else is in its folder by then.

@@ -171,12 +171,10 @@ def for_the_loop(connected: socket.socket) -> socket.socket:
     return taken
 
 
-# -- authentication ----------------------------------------------------------------------------------------------------
-# Checks the passwords of servers that connect to each other, with SASL DIGEST-MD5.
-#
-# The exchange has a packet format of its own and comes before all other data. This module uses no sockets: `take`
-# accepts the bytes that have arrived and returns the bytes to send. Bytes behind the last packet stay in `rest`.
-# (Apache: quorum/auth/SaslQuorumAuthServer.java, SaslQuorumAuthLearner.java.)
+# -- passwords, by SASL DIGEST-MD5 -------------------------------------------------------------------------------------
+# The exchange has a packet format of its own and comes before all other data. A `Proof` uses no sockets: `take` accepts
+# the bytes that have arrived and returns the bytes to send. Bytes behind the last packet stay in `rest`. (Apache:
+# quorum/auth/SaslQuorumAuthServer.java, SaslQuorumAuthLearner.java.)
 
 MAGIC = -0xA0DBCAFECAFE1234 & 0xFFFFFFFFFFFFFFFF
 HEAD = struct.Struct(">Qii")  # magic number, status, length of the token
@@ -312,7 +310,7 @@ async def exchange(proof: Proof, read: Callable[[], Awaitable[bytes]], write: Ca
     return proof.rest
 
 
-# -- identity ----------------------------------------------------------------------------------------------------------
+# -- certificates ------------------------------------------------------------------------------------------------------
 # Checks that the certificate of another server belongs to the host at the other end of the connection.
 #
 # Both ends check this. The certificate must name the address or the host name in ``server.N``. A caller's host name is

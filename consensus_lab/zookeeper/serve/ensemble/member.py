@@ -1,6 +1,6 @@
 """A server of an ensemble: a `Standalone` server whose log is replicated.
 
-clients ── ports ── service ── LeadingServer or LearningServer        `client_service`: a new one for each role
+clients ── ports ── service ── LeadingServer or LearningServer        a new one for each role
                                       │
                                Host(QuorumPeer)                       the rules of the election and of ZAB
                                  │           │
@@ -384,68 +384,8 @@ class EnsembleLog:
         """Do nothing: the host has stopped already."""
 
 
-# -- own addresses -----------------------------------------------------------------------------------------------------
-# Moves a running server to the addresses in the active configuration, whenever they change.
-#
-# A server that votes from now on also opens observerMasterPort. The secure port for clients is not a part of the
-# configuration, so it stays where zoo.cfg says, as with Apache. Open connections stay. If the new address for clients
-# is not available, the server logs an error, and keeps its followers and its vote. (Apache: QuorumPeer.processReconfig,
-# NIOServerCnxnFactory.reconfigure.)
-
-
-class OwnAddresses:
-    """Follows changes of a server's own addresses. Call `look` after each step of the process."""
-
-    def __init__(self, member: Member) -> None:
-        self._member = member
-        self._seen = member.known.active
-        self._line = member.ensemble.me
-        self._moving: asyncio.Task[None] | None = None
-
-    def look(self) -> None:
-        """Start to move if the active configuration has new addresses for this server."""
-        active = self._member.known.active
-        if active is self._seen:
-            return
-        self._seen = active
-        line = active.members.get(self._member.server_id)
-        if line is not None and line != self._line:
-            before, self._line = self._line, line
-            self._moving = asyncio.create_task(self._move(before, line, self._moving))
-
-    async def _move(self, before: Line, line: Line, earlier: asyncio.Task[None] | None) -> None:
-        """Listen at the new addresses, once an earlier move is finished."""
-        if earlier is not None:
-            await earlier
-        if line.client is not None and line.client != before.client:
-            await self._move_clients(*line.client)
-        ensemble, attempts = self._member.ensemble, self._member.settings.election_bind_retry
-        if line.places != before.places or (ensemble.observer_port and line.observer != before.observer):
-            try:
-                listening = Listening.at(line.places, attempts, everywhere=ensemble.listen_everywhere)
-                await self._member.bus.move(line, listening)
-            except ServeError as error:
-                self._member.fail(error)
-
-    async def _move_clients(self, host: str, port: int) -> None:
-        """Listen for clients at another address, unless the server already does because zoo.cfg names it."""
-        listens = next((each for each in self._member.ports if not each.secure), None)
-        if listens is None or (listening_host(listens.address[0]), listens.address[1]) == (listening_host(host), port):
-            return
-        try:
-            await listens.move(listening_host(host), port)
-            LOG.info("network: clients now connect to %s:%d", host, port)
-        except ServeError as error:
-            LOG.error("network: %s", error)
-
-    async def stop(self) -> None:
-        """Wait until a move in progress is finished."""
-        if self._moving is not None:
-            await asyncio.wait([self._moving])
-
-
-# -- client service ----------------------------------------------------------------------------------------------------
-# Serves the clients of a server in an ensemble while the server has a role, and none while it has no role.
+# -- the half that serves clients --------------------------------------------------------------------------------------
+# A server serves clients while it has a role, and none while it has no role.
 #
 # The service and its ports stay open. Each new role gets a new `LeadingServer` or `LearningServer`. All clients are
 # disconnected when the role changes. They reconnect with their sessions, perhaps to another server.
@@ -539,8 +479,7 @@ class LiveClientService:
         return self._learning.touched() if self._learning is not None else ()
 
 
-# -- live history ------------------------------------------------------------------------------------------------------
-# The tree and the log of a running server in an ensemble, with their older parts in files.
+# -- the tree and the log, with their older parts in files -------------------------------------------------------------
 
 FROM_DISK = 20_000  # transactions that a learner may be sent from the log files; if it lacks more, it gets a snapshot
 AT_ONCE = 500  # transactions that are applied, or old nodes that are freed, in one turn of the event loop
@@ -594,7 +533,7 @@ class LiveHistory(ServerHistory):
     def __init__(self, *facts: Any) -> None:
         super().__init__(*facts)
         self.received = self.base.zxid  # the last snapshot from a leader
-        self.ahead: dict[Zxid, Sequence[Txn]] = {}  # see `read_ahead`: by the last zxid of a learner
+        self.ahead: dict[Zxid, Sequence[Txn]] = {}  # see `bus.read_ahead`: by the last zxid of a learner
         self._recent_bytes = sum(len(txn.body) for txn in self.log)  # of the processed ones in `log`, or more
         self._discarding: asyncio.Task[None] | None = None  # not None: the tree has made room for a leader's
 
@@ -724,3 +663,63 @@ class LiveHistory(ServerHistory):
         if self._discarding is not None:
             self.unapplied, self._discarding = [], None
             self.application.reload(self.base, self.log, self.last_processed)
+
+
+# -- changes of the server's own addresses -----------------------------------------------------------------------------
+# Moves a running server to the addresses in the active configuration, whenever they change.
+#
+# A server that votes from now on also opens observerMasterPort. The secure port for clients is not a part of the
+# configuration, so it stays where zoo.cfg says, as with Apache. Open connections stay. If the new address for clients
+# is not available, the server logs an error, and keeps its followers and its vote. (Apache: QuorumPeer.processReconfig,
+# NIOServerCnxnFactory.reconfigure.)
+
+
+class OwnAddresses:
+    """Follows changes of a server's own addresses. Call `look` after each step of the process."""
+
+    def __init__(self, member: Member) -> None:
+        self._member = member
+        self._seen = member.known.active
+        self._line = member.ensemble.me
+        self._moving: asyncio.Task[None] | None = None
+
+    def look(self) -> None:
+        """Start to move if the active configuration has new addresses for this server."""
+        active = self._member.known.active
+        if active is self._seen:
+            return
+        self._seen = active
+        line = active.members.get(self._member.server_id)
+        if line is not None and line != self._line:
+            before, self._line = self._line, line
+            self._moving = asyncio.create_task(self._move(before, line, self._moving))
+
+    async def _move(self, before: Line, line: Line, earlier: asyncio.Task[None] | None) -> None:
+        """Listen at the new addresses, once an earlier move is finished."""
+        if earlier is not None:
+            await earlier
+        if line.client is not None and line.client != before.client:
+            await self._move_clients(*line.client)
+        ensemble, attempts = self._member.ensemble, self._member.settings.election_bind_retry
+        if line.places != before.places or (ensemble.observer_port and line.observer != before.observer):
+            try:
+                listening = Listening.at(line.places, attempts, everywhere=ensemble.listen_everywhere)
+                await self._member.bus.move(line, listening)
+            except ServeError as error:
+                self._member.fail(error)
+
+    async def _move_clients(self, host: str, port: int) -> None:
+        """Listen for clients at another address, unless the server already does because zoo.cfg names it."""
+        listens = next((each for each in self._member.ports if not each.secure), None)
+        if listens is None or (listening_host(listens.address[0]), listens.address[1]) == (listening_host(host), port):
+            return
+        try:
+            await listens.move(listening_host(host), port)
+            LOG.info("network: clients now connect to %s:%d", host, port)
+        except ServeError as error:
+            LOG.error("network: %s", error)
+
+    async def stop(self) -> None:
+        """Wait until a move in progress is finished."""
+        if self._moving is not None:
+            await asyncio.wait([self._moving])

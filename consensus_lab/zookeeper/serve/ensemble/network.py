@@ -1,4 +1,4 @@
-"""What the election port and the quorum port share: callers, names, and what the log says when something fails."""
+"""What the election port and the quorum port share: listening, calling, a connection's first bytes, and DNS."""
 
 from __future__ import annotations
 
@@ -23,9 +23,7 @@ from consensus_lab.zookeeper.serve.log import LOG, Complaints
 from consensus_lab.zookeeper.serve.security.port_unification import listening_sockets
 from consensus_lab.zookeeper.serve.security.tls import reason_of
 
-# -- callers -----------------------------------------------------------------------------------------------------------
-# Accepts connections on a port for other servers, and limits those that have not yet said who they are.
-#
+# -- callers that have not yet said who they are -----------------------------------------------------------------------
 # Anybody may call. So a caller has a fixed time for everything up to its introduction, TLS and passwords included; one
 # that sends a byte now and then gets no longer. And only so many callers may wait at once. A new one is never refused
 # for that, or a stranger could shut the members out with a few idle connections. Instead the host with the most callers
@@ -142,9 +140,7 @@ class Listener:
             listening.close()
 
 
-# -- listening ---------------------------------------------------------------------------------------------------------
-# Opens the ports for other servers, and retries while a port is still in use.
-#
+# -- opening a port that is still in use -------------------------------------------------------------------------------
 # After a restart the old process may hold the port for a moment, or the network may not have the address yet.
 # electionPortBindRetry sets the number of attempts. (Apache: QuorumCnxManager.Listener.)
 
@@ -188,8 +184,7 @@ class Listening(NamedTuple):
         raise AssertionError("the attempts have no end")
 
 
-# -- calling -----------------------------------------------------------------------------------------------------------
-# Connects to another server of the ensemble, which may have several addresses, or says why that fails.
+# -- calling a server, which may have several addresses ----------------------------------------------------------------
 
 Destination = tuple[str, int]
 """A host and a port."""
@@ -271,8 +266,7 @@ def reason_for(error: Exception) -> str:
     return str(error) or "it has closed the connection; see its log"
 
 
-# -- entrance ----------------------------------------------------------------------------------------------------------
-# A connection between servers that a coroutine reads: for greetings, passwords and votes.
+# -- a connection that a coroutine reads: for greetings, passwords and votes -------------------------------------------
 
 MOST_UNREAD = 1 << 16  # bytes that may have arrived, and that nothing has read yet
 
@@ -366,9 +360,7 @@ class Entrance(asyncio.Protocol):
         self._received = b""
 
 
-# -- resolver ----------------------------------------------------------------------------------------------------------
-# Looks up the addresses of names, and the names of addresses, without holding up the server.
-#
+# -- looking up names and addresses without holding up the server ------------------------------------------------------
 # The system's resolver blocks, for half a minute if DNS is down, and cannot be interrupted. The event loop would ask it
 # in one of a few threads, which also read logs for learners, and which the process waits for at its end. So each
 # question gets a thread of its own that nobody waits for, and all who have the same question share it.

@@ -1,4 +1,5 @@
-"""Tells the log how a member fares in its role: whom it follows, who follows it, and why that has ended.
+"""Tells the log how a member fares: whom it follows, who follows it and why that has ended, what it lacks to elect a
+leader, and how far a synchronisation has come.
 
 A member that cannot join its leader looks for a leader again, finds the same one within milliseconds, and fails in the
 same way. So from the third equal failure on it waits before it calls, ever longer, and the log leaves out the changes
@@ -196,8 +197,8 @@ def as_it(reason: str) -> str:
     return re.sub(r"^n\d+\b", "it", reason)
 
 
-# -- search ------------------------------------------------------------------------------------------------------------
-# Accompanies a server while it looks for a leader: calls the missing voters again, and tells the log what is lacking.
+# -- while a server looks for a leader ---------------------------------------------------------------------------------
+# The missing voters are called again, and the log is told what is lacking.
 #
 # The election repeats its vote at ever longer intervals, up to a minute, and only a vote opens a connection. Servers
 # that have a leader call nobody. So a server that was cut off would stay out for up to a minute after the network is
@@ -309,7 +310,7 @@ def listed(sids: Iterable[int]) -> str:
     return ", ".join(map(str, sids))
 
 
-# -- progress ----------------------------------------------------------------------------------------------------------
+# -- during a long synchronisation -------------------------------------------------------------------------------------
 # Tells the log how far a long synchronisation has come, so that an operator can tell it from a hang.
 #
 # Both ends report every ten seconds: a leader, or a follower with observers, for each of its learners, and a learner

@@ -29,11 +29,10 @@ from consensus_lab.zookeeper.serve.faults.reports import (
     SessionInfo,
     State,
     Switches,
-    hexadecimal,
 )
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
-# -- looking -----------------------------------------------------------------------------------------------------------
-# Asks the servers how they are, from the process that has started them. `control` builds its faults on this.
+# -- asking the servers how they are -----------------------------------------------------------------------------------
 
 FIRST_LOOK, LAST_LOOK = 0.001, 0.02  # seconds between two looks at the servers: at first, and at most
 
@@ -159,7 +158,7 @@ def looks(seconds: float) -> Iterator[None]:
         yield
 
 
-# -- control -----------------------------------------------------------------------------------------------------------
+# -- the faults --------------------------------------------------------------------------------------------------------
 
 __all__ = ["Advanced", "Control", "FaultError"]
 

@@ -6,6 +6,8 @@
 
 A pause needs no signal: the event loop's thread waits for the next order, and does nothing else. So a paused server
 still notices that its parent is gone, which a process that was stopped by SIGSTOP cannot.
+
+The orders that concern clients, sessions and the clock are carried out here, and a partition in `partition`.
 """
 
 from __future__ import annotations
@@ -15,7 +17,6 @@ import json
 import os
 import shutil
 import socket
-import struct
 import threading
 import time
 from collections.abc import Callable, Container, Iterator, Sequence
@@ -31,7 +32,7 @@ from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.serve.faults.reports import LEADING, OPERATIONS, RETURN_WITHIN, LostAnswer, State, Switches
 from consensus_lab.zookeeper.serve.service import Client, ClientPort, WallClock, now
 from consensus_lab.zookeeper.serve.standalone import Standalone
-from consensus_lab.zookeeper.wire.framing import LENGTH
+from consensus_lab.zookeeper.wire.framing import HEAD, LENGTH
 from consensus_lab.zookeeper.wire.jute import JuteError
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -216,13 +217,12 @@ class Orders:
             self._links.lose_patience()
 
 
-# -- clients -----------------------------------------------------------------------------------------------------------
-# Faults between a server and its clients: a connection is dropped, a client is kept out, or an answer is lost.
+# -- faults between a server and its clients ---------------------------------------------------------------------------
+# A connection is dropped, a client is kept out, or an answer is lost.
 #
 # An answer must be lost exactly once, though nobody knows which server will get the next request. So each loss has a
 # token: an empty file, which all servers know. The server that manages to delete it loses the answer.
 
-HEADER = struct.Struct(">iii")  # length, xid, type
 NAMES = {OpCode[kind]: name for name, kinds in OPERATIONS.items() for kind in kinds}
 UNCOUNTED = {OpCode.ping, OpCode.auth, OpCode.sasl, OpCode.set_watches, OpCode.set_watches2, OpCode.close_session}
 """Requests that keep up a connection or end it. The client's library sends them, and not the user's program."""
@@ -383,15 +383,15 @@ class FaultyClient(Client):
         while len(data) - at >= LENGTH.size and self._doomed is None:
             length: int = LENGTH.unpack_from(data, at)[0]
             end = at + LENGTH.size + length
-            if not HEADER.size - LENGTH.size <= length <= longest:
+            if not HEAD.size - LENGTH.size <= length <= longest:
                 return len(data)  # a four-letter word, or nonsense: the server knows what to do
             if end > len(data):
                 break
             if self._asks_for is None:
                 self._note_greeting(bytes(data[at + LENGTH.size : end]))
             elif self._faults.switches.losses:
-                _, xid, type = HEADER.unpack_from(data, at)
-                lost = self._faults.takes_token(self.session, type, bytes(data[at + HEADER.size : end]))
+                _, xid, type = HEAD.unpack_from(data, at)
+                lost = self._faults.takes_token(self.session, type, bytes(data[at + HEAD.size : end]))
                 self._doomed = (xid, lost) if lost else None
             at = end
         return at
@@ -426,15 +426,15 @@ def answer_at(data: bytes, xid: int, *, skip_first: bool) -> int | None:
     """The offset of the answer with this xid among whole frames, if it is there."""
     at = 0
     while at < len(data):
-        length, answered, _ = HEADER.unpack_from(data, at)
+        length, answered, _ = HEAD.unpack_from(data, at)
         if answered == xid and not (skip_first and at == 0):
             return at
         at += LENGTH.size + length
     return None
 
 
-# -- sessions ----------------------------------------------------------------------------------------------------------
-# Ends sessions before their time, and lets time pass for sessions, containers and TTL nodes.
+# -- ending sessions early, and moving time on -------------------------------------------------------------------------
+# Time passes for sessions, containers and TTL nodes.
 #
 # Only the wall clock is really moved. The monotonic clock also runs the timeouts between servers, which must not fire,
 # and the sessions of clients that would have pinged. So the others are made older one by one instead.

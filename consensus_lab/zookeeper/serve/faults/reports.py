@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
+
 UNSIGNED = 1 << 64
 LEADING = ("leader", "standalone")
 SERVING = (*LEADING, "follower", "observer")
@@ -68,11 +70,6 @@ class Advanced(NamedTuple):
 
     def __repr__(self) -> str:
         return f"Advanced(sessions=[{', '.join(map(hexadecimal, self.sessions))}], nodes={self.nodes})"
-
-
-def hexadecimal(session: int) -> str:
-    """A session's id as servers print it."""
-    return f"{session % UNSIGNED:#x}"
 
 
 OPERATIONS = {

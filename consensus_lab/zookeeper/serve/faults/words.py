@@ -9,7 +9,8 @@ from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.serve.faults import arguments
 from consensus_lab.zookeeper.serve.faults.arguments import FaultError
 from consensus_lab.zookeeper.serve.faults.control import Control
-from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo, hexadecimal
+from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo
+from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 FAULT_WORDS = {
     "partition": ("partition 1 | 2 3", "let servers reach only their own group; clients reach all"),

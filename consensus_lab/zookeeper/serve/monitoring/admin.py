@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.serve.monitoring.environment import VERSION, enviro
 from consensus_lab.zookeeper.serve.monitoring.four_letter import NOT_SERVING
 from consensus_lab.zookeeper.serve.monitoring.http import Request, Response
 from consensus_lab.zookeeper.serve.monitoring.java_text import hexadecimal, json_text
+from consensus_lab.zookeeper.serve.monitoring.statistics import Facts
 from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import Id
 
@@ -155,13 +156,10 @@ def in_json(
 
 
 # -- the commands ------------------------------------------------------------------------------------------------------
-# The commands of the admin server. Each returns its results by name, as Apache's commands put them into JSON.
-#
-# (Apache: server/admin/Commands.java.)
+# Each returns its results by name, as Apache's commands put them into JSON.
 
 WHICH = ("last", "min", "max")
 
-Facts = dict[str, Any]
 Run = Callable[["Standalone", Request], Facts]
 
 

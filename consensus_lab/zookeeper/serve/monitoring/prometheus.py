@@ -12,7 +12,7 @@ import platform
 import sys
 import threading
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 
 from prometheus_client import CollectorRegistry, ProcessCollector, generate_latest
 from prometheus_client.metrics_core import Metric
@@ -36,9 +36,9 @@ class MetricsCollector(Collector):
     def collect(self) -> Iterable[Metric]:
         self._metrics.settle()
         for name, gauge in self._metrics.gauges.items():
-            yield single(name, gauge(), "gauge")
+            yield single(name, gauge())
         for name, gauges in self._metrics.gauge_sets.items():
-            yield labelled(name, gauges())
+            yield labelled(name, "key", gauges().items())
         for counter in self._metrics.counters.values():
             for name, value in counter.values():
                 yield single(name, value, "unknown")
@@ -46,18 +46,18 @@ class MetricsCollector(Collector):
             yield summarized(summary)
 
 
-def single(name: str, value: float, kind: str) -> Metric:
+def single(name: str, value: float, kind: str = "gauge") -> Metric:
     """One number."""
     metric = Metric(name, name, kind)
     metric.add_sample(name, {}, value)
     return metric
 
 
-def labelled(name: str, values: Mapping[str, float]) -> Metric:
-    """A metric with one number per key."""
+def labelled(name: str, label: str, values: Iterable[tuple[str, float]]) -> Metric:
+    """A metric with one number for each value of a label."""
     metric = Metric(name, name, "gauge")
-    for key, value in values.items():
-        metric.add_sample(name, {"key": key}, value)
+    for key, value in values:
+        metric.add_sample(name, {label: key}, value)
     return metric
 
 
@@ -94,11 +94,9 @@ class MetricsPage:
         return Response(generate_latest(self._registry), CONTENT_TYPE)
 
 
-# -- jvm metrics -------------------------------------------------------------------------------------------------------
-# The `jvm_*` metrics of ZooKeeper's dashboards, with the matching values of Python.
-#
-# Apache's server gets them from Prometheus' library for Java (DefaultExports). Heap here means the memory of this
-# process, and threads are its Python threads.
+# -- the `jvm_*` metrics of ZooKeeper's dashboards ---------------------------------------------------------------------
+# They get the matching values of Python: heap means the memory of this process, and threads are its Python threads.
+# Apache's server gets them from Prometheus' library for Java (DefaultExports).
 
 AREAS = ("heap", "nonheap")
 
@@ -120,14 +118,14 @@ class JvmMetrics(Collector):
         most = pages("SC_PHYS_PAGES")
         memory = {"used": (used, 0), "committed": (used, 0), "max": (most, -1), "init": (0, 0)}
         for what, amounts in memory.items():
-            yield samples(f"jvm_memory_bytes_{what}", ("area", zip(AREAS, amounts, strict=True)))
+            yield labelled(f"jvm_memory_bytes_{what}", "area", zip(AREAS, amounts, strict=True))
         pools = (("python", used),)
-        yield samples("jvm_memory_pool_bytes_used", ("pool", pools))
-        yield samples("jvm_memory_pool_bytes_max", ("pool", (("python", most),)))
+        yield labelled("jvm_memory_pool_bytes_used", "pool", pools)
+        yield labelled("jvm_memory_pool_bytes_max", "pool", (("python", most),))
         threads = threading.enumerate()
-        yield single_value("jvm_threads_current", len(threads))
-        yield single_value("jvm_threads_daemon", sum(thread.daemon for thread in threads))
-        yield single_value("jvm_classes_loaded", len(sys.modules))
+        yield single("jvm_threads_current", len(threads))
+        yield single("jvm_threads_daemon", sum(thread.daemon for thread in threads))
+        yield single("jvm_classes_loaded", len(sys.modules))
         yield self._collections()
         info = Metric("jvm_info", "jvm_info", "gauge")
         runtime = {
@@ -160,18 +158,3 @@ def resident_bytes() -> int:
             return int(file.read().split()[1]) * mmap.PAGESIZE
     except OSError:
         return peak()
-
-
-def single_value(name: str, value: float) -> Metric:
-    metric = Metric(name, name, "gauge")
-    metric.add_sample(name, {}, value)
-    return metric
-
-
-def samples(name: str, labelled: tuple[str, Iterable[tuple[str, float]]]) -> Metric:
-    """Make one metric with a value for each value of a label."""
-    metric = Metric(name, name, "gauge")
-    label, values = labelled
-    for key, value in values:
-        metric.add_sample(name, {label: key}, value)
-    return metric

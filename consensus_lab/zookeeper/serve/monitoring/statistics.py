@@ -222,11 +222,9 @@ def session_of(watcher: object) -> int:
     return int(getattr(watcher, "session_id", 0))
 
 
-# -- pauses ------------------------------------------------------------------------------------------------------------
-# Detects pauses of the server: a timer fires at a fixed interval, and measures how late it is.
-#
-# Only active if jvm.pause.monitor is true. Without a JVM the causes are a long step in the event loop or a busy
-# machine. (Apache: JvmPauseMonitor.java.)
+# -- pauses of the server ----------------------------------------------------------------------------------------------
+# A timer fires at a fixed interval, and measures how late it is. This is only active if jvm.pause.monitor is true.
+# Without a JVM the causes are a long step in the event loop or a busy machine. (Apache: JvmPauseMonitor.java.)
 
 
 class PauseMonitor:
@@ -254,8 +252,8 @@ class PauseMonitor:
         self.start()
 
 
-# -- ensemble facts ----------------------------------------------------------------------------------------------------
-# What operators are told about an ensemble: here for a server without one. `ensemble.measures` has the other.
+# -- what operators are told about the ensemble ------------------------------------------------------------------------
+# These are the facts of a server without an ensemble. `ensemble.measures` has those of a member.
 
 Facts = dict[str, Any]
 

@@ -267,8 +267,8 @@ class ReplicatedLog:
         """Do nothing: the host has stopped already."""
 
 
-# -- host --------------------------------------------------------------------------------------------------------------
-# Runs the process of a replicated log on real sockets, with two switches: one cuts its links, one slows its timers.
+# -- the log's process on real sockets ---------------------------------------------------------------------------------
+# It has two switches: one cuts its links, and one slows its timers.
 
 
 class LogBus(TcpBus):

@@ -30,7 +30,7 @@ from consensus_lab.zookeeper.serve.recordings.znodes import MOST_ZNODES, changes
 
 BEGINS = "on-log"
 MOST_WARNINGS = 20
-LONGEST_DEED = 200  # letters
+LONGEST_ACTION = 200  # letters
 BUILT_IN = 5  # nodes of an empty tree, whose root counts twice
 
 
@@ -106,7 +106,7 @@ class Recorder:
                     self._written[path] = None
             core.recent.clear()
             self._written = dict.fromkeys([path for path in self._written if path and path in tree.nodes][-64:])
-            server, summary = address_of(origin >> 56) if origin else "", action_of(txn, header.type)[:LONGEST_DEED]
+            server, summary = address_of(origin >> 56) if origin else "", action_of(txn, header.type)[:LONGEST_ACTION]
             znodes = list(_znodes(tree, _filled(tree, list(self._written)[-MOST_ZNODES:])))
             self.write("wrote", header.zxid, index, server, summary, znodes, len(tree.nodes) - BUILT_IN)
         if self._shown != (role, tree.last_processed_zxid):

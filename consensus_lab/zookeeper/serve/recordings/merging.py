@@ -129,7 +129,7 @@ class Merging:
         self._at = 0
         self._is_over = False  # whether something has happened that the simulator cannot repeat
         self._until = float("inf")
-        self._deeds: dict[tuple[int, int], list[Entry]] = defaultdict(list)  # by session and cxid
+        self._actions: dict[tuple[int, int], list[Entry]] = defaultdict(list)  # by session and cxid
         self._asked: Counter[tuple[int, int]] = Counter()
         self._early: dict[tuple[Address, Address], Counter[Key]] = defaultdict(Counter)  # by link: arrived too early
         self._ways: dict[str, Callable[[Entry], bool]] = {
@@ -149,7 +149,7 @@ class Merging:
         if entry.kind == "write":
             self.changes[entry.facts[2]] = entry.facts[3]
             entry = entry._replace(facts=entry.facts[:3])
-            self._deeds[entry.facts[0], entry.facts[1]].append(entry)
+            self._actions[entry.facts[0], entry.facts[1]].append(entry)
         elif entry.kind == "ask":
             self._asked[entry.facts[0], entry.facts[1]] += 1
         self._queues[entry.node].append(entry)
@@ -201,8 +201,8 @@ class Merging:
                     self.left_out += entry.kind == "hear"
             case "state", (State.LOOKING.value,):
                 self._give_up(entry.node)
-            case "write", (session, cxid, deed):
-                self.left_out += not self._submit(entry.node, session, cxid, deed)
+            case "write", (session, cxid, action):
+                self.left_out += not self._submit(entry.node, session, cxid, action)
             case _:
                 self.left_out += 1
 
@@ -330,27 +330,27 @@ class Merging:
     def ask(self, entry: Entry) -> bool:
         """Submit a request of a learner's client. Its content is in the leader's recording, slightly later."""
         session, cxid = entry.facts
-        deeds = (each for each in self._deeds[session, cxid] if each.at > entry.at - SKEW)
-        first = min(deeds, default=None, key=lambda each: each.at)
+        actions = (each for each in self._actions[session, cxid] if each.at > entry.at - SKEW)
+        first = min(actions, default=None, key=lambda each: each.at)
         if first is None and self._may_change(entry):
             return False
-        deed = first.facts[2] if first is not None else "something that was lost"
-        return self._submit(entry.node, session, cxid, deed)
+        action = first.facts[2] if first is not None else "something that was lost"
+        return self._submit(entry.node, session, cxid, action)
 
     def write(self, entry: Entry) -> bool:
         """Let the leader propose a request of its own client, or of a learner's."""
-        session, cxid, deed = entry.facts
+        session, cxid, action = entry.facts
         if not self._asked[session, cxid]:
-            return self._submit(entry.node, session, cxid, deed)
+            return self._submit(entry.node, session, cxid, action)
         if any(self.deliver(learner, entry.node, ("REQUEST", session, cxid)) for learner in self.world.machines):
             self._asked[session, cxid] -= 1
             return True
         return False
 
-    def _submit(self, node: Address, session: int, cxid: int, deed: str) -> bool:
+    def _submit(self, node: Address, session: int, cxid: int, action: str) -> bool:
         peer = self.peer(node)
         ready = peer is not None and peer.zab_state is ZabState.BROADCAST
-        return ready and self.take(Submit(node, WriteRequest(session, cxid, Ask(deed))))
+        return ready and self.take(Submit(node, WriteRequest(session, cxid, Ask(action))))
 
 
 def key_of(message: Any) -> Key:

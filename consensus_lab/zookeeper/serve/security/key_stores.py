@@ -20,8 +20,8 @@ from tempfile import TemporaryDirectory
 from consensus_lab.zookeeper.serve.configuration.properties import text_of
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
 
-# -- jks ---------------------------------------------------------------------------------------------------------------
-# Reads JKS, the format of key stores and trust stores that Java's keytool wrote by default before Java 9.
+# -- JKS ---------------------------------------------------------------------------------------------------------------
+# Java's keytool wrote this format by default before Java 9.
 #
 #     file    = magic, version, count, entry ..., SHA-1 of (password, "Mighty Aphrodite", everything before)
 #     entry   = 1, alias, time, encrypted key, certificates     a private key with its chain
@@ -139,7 +139,7 @@ def decrypt(protected: bytes, secret: bytes) -> bytes:
     return key
 
 
-# -- key stores --------------------------------------------------------------------------------------------------------
+# -- a store in any format ---------------------------------------------------------------------------------------------
 
 STARTS = {"JKS": MAGIC.to_bytes(4, "big"), "PKCS12": b"\x30\x82"}
 TYPES = {"PEM": "PEM", "JKS": "JKS", "PKCS12": "PKCS12", "P12": "PKCS12", "PFX": "PKCS12"}

@@ -1,4 +1,4 @@
-"""The server's side of SASL DIGEST-MD5.
+"""The server's side of SASL DIGEST-MD5, and the jaas file that has its users.
 
 The server answers the first token with a challenge, and then checks the client's response. One object serves one
 attempt. It does not depend on the connection or on the rights of the user. (Apache: ZooKeeperSaslServer.java,
@@ -64,8 +64,8 @@ class DigestMd5:
             raise SaslError("a user may not act as another user")
 
 
-# -- jaas --------------------------------------------------------------------------------------------------------------
-# Reads a jaas file: the users and passwords that a section of it gives to DigestLoginModule.
+# -- the jaas file -----------------------------------------------------------------------------------------------------
+# A section of the file gives users and passwords to DigestLoginModule.
 #
 #     Server {
 #         org.apache.zookeeper.server.auth.DigestLoginModule required

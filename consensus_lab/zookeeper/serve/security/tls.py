@@ -1,4 +1,4 @@
-"""TLS: makes ssl contexts from the stores, versions and ciphers in zoo.cfg.
+"""TLS: makes ssl contexts from the stores, versions and ciphers in zoo.cfg, and counts the handshakes.
 
 (Apache: X509Util.java, X509AuthenticationProvider.java.)
 """
@@ -107,7 +107,7 @@ def new_context(config: Config, tls: TlsSettings, *, calling: bool = False) -> s
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT if calling else ssl.PROTOCOL_TLS_SERVER)
     if tls.context_supplier:
         raise unsupported(config, f"{tls.prefix}context.supplier.class", "this server cannot load a Java class")
-    context.check_hostname = False  # `serve.quorum.identity` does that for both ends of a connection
+    context.check_hostname = False  # `serve.ensemble.links` does that for both ends of a connection
     key_store_of(config, tls).add_key_to(context)
     context.verify_mode = ssl.CERT_REQUIRED if calling else CLIENT_AUTH[tls.client_auth]
     if tls.trust_store is not None:
@@ -281,10 +281,8 @@ def escape(value: str) -> str:
     return f"\\{escaped}" if escaped[:1] in (" ", "#") else escaped
 
 
-# -- handshakes --------------------------------------------------------------------------------------------------------
-# Counts TLS handshakes. asyncio does not report connections that fail during one.
-#
-# (Apache: NettyServerCnxnFactory.CertificateVerifier.)
+# -- counting handshakes -----------------------------------------------------------------------------------------------
+# asyncio does not report connections that fail during one. (Apache: NettyServerCnxnFactory.CertificateVerifier.)
 
 
 class Handshakes:

@@ -1,4 +1,4 @@
-"""The data directory: its files, the zxids in their names, and the purging of old ones.
+"""The data directory: its files, the zxids in their names, the purging of old ones, and its locks.
 
     dataDir/version-2/snapshot.HEX[.gz|.snappy]     HEX: the last zxid applied when the snapshot began
     dataLogDir/version-2/log.HEX                    HEX: the zxid of its first transaction
@@ -189,7 +189,7 @@ def size_of(folder: Path) -> int:
     return total
 
 
-# -- ensemble lock -----------------------------------------------------------------------------------------------------
+# -- the lock on the folder of a whole ensemble ------------------------------------------------------------------------
 # Keeps a second `zk ensemble` out of a folder that is in use, before it rewrites the files of the first.
 #
 # The servers' own locks are not enough: a server that was killed holds none, and will be started again. So the command

@@ -180,12 +180,10 @@ def finish(temporary: Path, target: Path) -> Path:
     return target
 
 
-# -- child -------------------------------------------------------------------------------------------------------------
-# Runs work in a forked child process, which sees the server's memory as it was at the fork.
-#
-# For the server this costs a single call: the kernel copies a memory page only when one of the two processes changes
-# it. So a snapshot needs no lock, and requests need not wait for it. This module does not depend on the kind of work.
-# (Redis saves its databases in this way.)
+# -- work in a forked child process ------------------------------------------------------------------------------------
+# The child sees the server's memory as it was at the fork. For the server this costs a single call: the kernel copies a
+# memory page only when one of the two processes changes it. So a snapshot needs no lock, and requests need not wait for
+# it. These functions do not depend on the kind of work. (Redis saves its databases in this way.)
 
 FIRST_OPEN = 3  # the descriptors below are the standard ones
 BROKEN = 255  # the exit code after a bug in this project; it is not an errno

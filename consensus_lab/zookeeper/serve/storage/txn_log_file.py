@@ -1,8 +1,7 @@
 """The transaction log on disk: appends batches, preallocates zeros, rolls to new files, and truncates the log.
 
-A single thread writes it (`group_commit.py`). A failed fsync is never tried again: the kernel may have dropped the
-pages, and would then report success (Rebello et al., 2020). This module does not depend on the meaning of the
-transactions.
+A single thread writes it (`GroupCommit`). A failed fsync is never tried again: the kernel may have dropped the pages,
+and would then report success (Rebello et al., 2020). This module does not depend on the meaning of the transactions.
 """
 
 from __future__ import annotations
@@ -121,7 +120,7 @@ def truncate(folder: DataDir, zxid: int) -> None:
 
 
 # -- group commit ------------------------------------------------------------------------------------------------------
-# Group commit: one thread writes and fsyncs a batch of transactions, while the event loop collects the next batch.
+# One thread writes and fsyncs a batch of transactions, while the event loop collects the next batch.
 #
 # The longer an fsync takes, the more transactions share the next one. The loop is notified about durable transactions
 # in their order. After the first failure the thread writes nothing more: it is unknown what is on the disk, so nothing

@@ -1,4 +1,4 @@
-"""One client from inside: its calls in the outgoing and the pending queue, its two threads, and its events."""
+"""Two boards of one client from inside: its queues of calls, its two threads and its events; and its latest packet."""
 
 from __future__ import annotations
 
@@ -93,8 +93,8 @@ def _events(moment: Moment) -> Iterator[Chip]:
         yield Chip(changes.get(moment.word.type.name, tr("children changed")), "violet", "solid")
 
 
-# -- packet ------------------------------------------------------------------------------------------------------------
-# The packet that a client has last written or read, field by field, with the names of ZooKeeper's records.
+# -- the packet that a client has last written or read -----------------------------------------------------------------
+# It is shown field by field, with the names of ZooKeeper's records.
 
 ANSWERS: dict[OpCode, type] = {
     OpCode.create: r.CreateResponse,

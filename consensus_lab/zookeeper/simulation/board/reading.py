@@ -1,7 +1,7 @@
-"""What the boards read of a run: the server, the clients, their past, and the world around them.
+"""What the boards and the sentences read of a run: the server, the clients, their past, their calls and their locks.
 
-A board is given the whole simulated world. This package may not import the simulator, so the functions at the end
-are the only places that know its attributes.
+A board is given the whole simulated world. This package may not import the simulator, so the functions of the section
+on the world are the only places that know its attributes.
 """
 
 from __future__ import annotations
@@ -156,6 +156,9 @@ def operation(type: OpCode) -> str:
     return first + "".join(map(str.capitalize, others))
 
 
+# -- the world ---------------------------------------------------------------------------------------------------------
+
+
 def now(world: Any) -> float:
     """The time in seconds."""
     seconds: float = world.now / MICROSECOND
@@ -189,8 +192,7 @@ def waiting_for_disk(world: Any) -> tuple[tuple[Any, ...], list[Any]]:
     return (node.unwritten, [getattr(effect, "message", None) for _, effect in node.held]) if node else ((), [])
 
 
-# -- calls -------------------------------------------------------------------------------------------------------------
-# Pairs the requests in the server's past with their transactions and their answers.
+# -- the requests in the server's past, each with its transaction and its answer ---------------------------------------
 
 
 @dataclass
@@ -234,8 +236,32 @@ def calls_in(moments: Iterable[Moment]) -> list[ReceivedCall]:
     return calls
 
 
-# -- holders -----------------------------------------------------------------------------------------------------------
-# Who holds a lock, and who only believes so.
+# -- calls that fail or wait inside the client -------------------------------------------------------------------------
+# No message shows them, so a sentence must.
+
+
+def loses_a_call(moment: Moment) -> bool:
+    """Whether a client's connection has ended while a request had no answer."""
+    return bool(moment.before.pending) and moment.after.state is KeeperState.CONNECTING
+
+
+def failures(moments: list[tuple[Address, Moment]]) -> Iterator[str]:
+    """The clauses for what these clients have been through in one round."""
+    if who := in_order(name for name, moment in moments if loses_a_call(moment)):
+        said = "{who} {who:gets|get} ConnectionLoss, and cannot tell whether {who:the|each} request was carried out"
+        yield tr(said, who=who)
+    for name, moment in moments:
+        state, is_command = moment.after.state, isinstance(moment.word, REQUESTS)
+        if state in ENDED and isinstance(moment.word, CloseSession):
+            yield tr("{who} sends nothing, because it no longer uses its session", who=name)
+        elif state in ENDED and (is_command or moment.before.outgoing):
+            error = ENDED[state].__name__.removesuffix("Error")
+            yield tr("the call of {who} fails with {error}, and is never sent", who=name, error=error)
+        elif is_command and state is KeeperState.CONNECTING:
+            yield tr("the call waits until {who} is connected", who=name)
+
+
+# -- who holds a lock, and who only believes so ------------------------------------------------------------------------
 
 IN_LINE = re.compile(r"__r?lock__\d+$")
 ONE_NODE = ("/lock", "/master", "/leader")
@@ -297,8 +323,7 @@ def is_stale(view: View, name: Address) -> bool:
     return is_over and any(section.startswith("/") for section in holding(view, name))
 
 
-# -- words -------------------------------------------------------------------------------------------------------------
-# Words that several boards and the sentences share.
+# -- words that several boards and the sentences share -----------------------------------------------------------------
 
 MOST_DATA = 20
 """Longer data is given by its size."""
@@ -343,28 +368,3 @@ def reason(error: str) -> str:
         "INVALIDACL": tr("the access control list is not valid"),
     }
     return reasons.get(error, error)
-
-
-# -- failures ----------------------------------------------------------------------------------------------------------
-# Calls that fail or wait inside the client. No message shows them, so a sentence must.
-
-
-def loses_a_call(moment: Moment) -> bool:
-    """Whether a client's connection has ended while a request had no answer."""
-    return bool(moment.before.pending) and moment.after.state is KeeperState.CONNECTING
-
-
-def failures(moments: list[tuple[Address, Moment]]) -> Iterator[str]:
-    """The clauses for what these clients have been through in one round."""
-    if who := in_order(name for name, moment in moments if loses_a_call(moment)):
-        said = "{who} {who:gets|get} ConnectionLoss, and cannot tell whether {who:the|each} request was carried out"
-        yield tr(said, who=who)
-    for name, moment in moments:
-        state, is_command = moment.after.state, isinstance(moment.word, REQUESTS)
-        if state in ENDED and isinstance(moment.word, CloseSession):
-            yield tr("{who} sends nothing, because it no longer uses its session", who=name)
-        elif state in ENDED and (is_command or moment.before.outgoing):
-            error = ENDED[state].__name__.removesuffix("Error")
-            yield tr("the call of {who} fails with {error}, and is never sent", who=name, error=error)
-        elif is_command and state is KeeperState.CONNECTING:
-            yield tr("the call waits until {who} is connected", who=name)

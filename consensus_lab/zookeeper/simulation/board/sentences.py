@@ -349,7 +349,7 @@ def _of_endings(event: Event) -> Iterator[str]:
 
 
 # -- what requests have done -------------------------------------------------------------------------------------------
-# Says what requests have done. Like requests of several clients share one clause.
+# Like requests of several clients share one clause.
 
 LONGEST = 40
 """The letters that several paths in one clause may have together."""

@@ -1,4 +1,7 @@
-"""The orders that every server of a test takes, besides those of `serve/faults`."""
+"""What sets every server of a test apart: orders besides those of `serve/faults`, and a strict reading of zoo.cfg.
+
+A real server only warns of a misspelt key, but here nobody would read that.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,7 @@ def add_own_orders(orders: Orders, server: Callable[[], Standalone]) -> None:
 class Grace:
     """Keeps each of these sessions from timing out for its seconds, which are infinite while a fault is under way.
 
-    A session loses its grace when its client is heard after the fault, or is cut off. `slow_faults` has the reasons.
+    A session loses its grace when its client is heard after the fault, or is cut off. `servers.py` has the reasons.
     """
 
     def __init__(self, server: Standalone, orders: Orders, seconds: Sequence[tuple[int, float]]) -> None:
@@ -62,10 +65,6 @@ class Grace:
             if not (was_back or switches.all_cut_off or id in switches.cut_off):
                 tracker.expiry.update(session, 0, time.elapsed)
                 self._moved_to[id] = session.expiry
-
-
-# -- strict config -----------------------------------------------------------------------------------------------------
-# Reads the zoo.cfg of a test's server. A real server only warns of a misspelt key; here nobody would read that.
 
 
 def strict_config(path: Path) -> Config:

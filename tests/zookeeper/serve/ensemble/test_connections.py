@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.quorum.membership import Membership
 from consensus_lab.zookeeper.quorum.messages import StillComing
 from consensus_lab.zookeeper.quorum.packets import encode_packet, packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
-from consensus_lab.zookeeper.serve.ensemble import bus as quorum_port
+from consensus_lab.zookeeper.serve.ensemble import bus as bus_module
 from consensus_lab.zookeeper.serve.ensemble import member
 from consensus_lab.zookeeper.serve.ensemble.bus import Connection, QuorumBus
 from consensus_lab.zookeeper.serve.ensemble.files import load_as_of
@@ -220,7 +220,7 @@ def test_a_learner_hears_that_more_of_a_long_history_comes(tmp_path: Path, monke
         deliver(bus, sender, word)
 
     monkeypatch.setattr(QuorumBus, "deliver", note)
-    monkeypatch.setattr(quorum_port, "TELL_EVERY", -1.0)
+    monkeypatch.setattr(bus_module, "TELL_EVERY", -1.0)
 
     async def story() -> None:
         async with playing(tmp_path, 1) as ensemble:

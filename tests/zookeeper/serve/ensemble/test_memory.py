@@ -24,7 +24,7 @@ from consensus_lab.zookeeper.quorum.batches import Acks, Informs, Missed, Propos
 from consensus_lab.zookeeper.quorum.packets import encode_newleader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import bus, files, host
-from consensus_lab.zookeeper.serve.ensemble import member as live_history
+from consensus_lab.zookeeper.serve.ensemble import member as member_module
 from consensus_lab.zookeeper.serve.ensemble.files import last_logged, load_as_of, unbroken_since
 from consensus_lab.zookeeper.serve.ensemble.member import LiveHistory
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
@@ -69,7 +69,7 @@ def logged(folder: Path, txns: Iterable[Txn]) -> DataDir:
 def small_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each limit is a few writes."""
     monkeypatch.setattr(files, "MOST_BYTES", 10 * SIZE)
-    monkeypatch.setattr(live_history, "MOST_RECENT", 6 * SIZE)
+    monkeypatch.setattr(member_module, "MOST_RECENT", 6 * SIZE)
     monkeypatch.setattr(bus, "MOST_UNWRITTEN", 5 * SIZE)
     monkeypatch.setattr(snapshot_file, "PIECE", 2 * SIZE)
 
@@ -274,7 +274,7 @@ def test_a_large_tree_makes_room_for_the_leaders_and_returns_if_the_leader_is_lo
             await line.hear(m.PING)
             assert ensemble.member.database.tree.nodes.keys() == DataTree().nodes.keys()
 
-    monkeypatch.setattr(live_history, "SPARE_BYTES", SIZE)
+    monkeypatch.setattr(member_module, "SPARE_BYTES", SIZE)
     asyncio.run(story())
 
 

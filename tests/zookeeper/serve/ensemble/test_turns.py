@@ -19,7 +19,7 @@ from consensus_lab.zookeeper.quorum.batches import Missed, with_missed
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble import bus
-from consensus_lab.zookeeper.serve.ensemble import member as live_history
+from consensus_lab.zookeeper.serve.ensemble import member as member_module
 from consensus_lab.zookeeper.serve.ensemble.bus import AT_ONCE, in_pieces
 from consensus_lab.zookeeper.serve.ensemble.snapshots import body_of
 from tests.zookeeper.serve.ensemble.scripted import lead, lead_until_it_serves, playing
@@ -80,7 +80,7 @@ def test_a_follower_applies_what_it_lacked_in_parts(tmp_path: Path, monkeypatch:
             parts.append((turns.count, len(records)))
             replay_all(database, records)
 
-        monkeypatch.setattr(live_history, "replay_all", apply)
+        monkeypatch.setattr(member_module, "replay_all", apply)
         async with playing(tmp_path, 1) as ensemble:
             learners = await ensemble.elect(3)
             line = await learners.get()
@@ -92,7 +92,7 @@ def test_a_follower_applies_what_it_lacked_in_parts(tmp_path: Path, monkeypatch:
             assert ensemble.member.mode == "follower"
         turns.stop()
         assert sum(size for _, size in parts) == MANY
-        assert max(size for _, size in parts) <= live_history.AT_ONCE
+        assert max(size for _, size in parts) <= member_module.AT_ONCE
         assert len({turn for turn, _ in parts}) == len(parts)
 
     asyncio.run(story())
@@ -160,7 +160,7 @@ def test_a_tree_that_a_snapshot_replaces_is_freed_in_parts(tmp_path: Path) -> No
                 await asyncio.sleep(0)
                 sizes.append(len(old.nodes))
             assert len(ensemble.member.database.tree.nodes) > 1
-            assert max(before - after for before, after in pairwise(sizes)) <= live_history.AT_ONCE
+            assert max(before - after for before, after in pairwise(sizes)) <= member_module.AT_ONCE
 
     asyncio.run(story())
 
