@@ -15,7 +15,8 @@ from consensus_lab.site.widgets import Control, Shown, Widget
 from consensus_lab.site.widgets.disk.pull_the_plug import files_of
 from consensus_lab.zookeeper.serve.configuration.config import embedded_config
 from consensus_lab.zookeeper.serve.errors import DamagedError
-from consensus_lab.zookeeper.serve.standalone import LOG, Standalone
+from consensus_lab.zookeeper.serve.log import LOG
+from consensus_lab.zookeeper.serve.standalone import Standalone
 
 STEPS = ("configuration", "purge task", "data", "network", "session tracker", "processors", "serving")
 """The first words of the lines at which the widget stops."""

@@ -18,8 +18,8 @@ from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.ensemble.member import Member
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.faults.orders import Orders
+from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.service import now
-from consensus_lab.zookeeper.serve.standalone import LOG
 from consensus_lab.zookeeper.serve.storage.housekeeping import COUNTER, Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered
 from consensus_lab.zookeeper.serve.storage.snapshot_file import write_snapshot

@@ -14,7 +14,8 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.faults.orders import Orders
-from consensus_lab.zookeeper.serve.standalone import LOG, Log, Standalone
+from consensus_lab.zookeeper.serve.log import LOG
+from consensus_lab.zookeeper.serve.standalone import Log, Standalone
 from consensus_lab.zookeeper.serve.storage.housekeeping import Snapshots
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered, Times
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, restore

@@ -17,7 +17,8 @@ from consensus_lab.net.platforms.event_loop import plain_loop, run_on
 from consensus_lab.net.platforms.processes import allow_many_files
 from consensus_lab.zookeeper.serve.errors import ListenError, ServeError
 from consensus_lab.zookeeper.serve.faults.orders import Orders
-from consensus_lab.zookeeper.serve.standalone import LOG, Standalone
+from consensus_lab.zookeeper.serve.log import LOG
+from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS, FAILED, PORT_TAKEN
 
 
