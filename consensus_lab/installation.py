@@ -1,6 +1,6 @@
-"""Protocols and lessons that other installed packages offer, by their entry points.
+"""What else is installed: optional libraries, and the protocols and lessons that other packages offer.
 
-A package offers them in its pyproject.toml::
+A package offers protocols and lessons by entry points in its pyproject.toml::
 
     [project.entry-points."consensus_lab.protocols"]
     raft = "raft_lab.raft"        # a module with a function `cast`; see protocols/README.md
@@ -43,7 +43,7 @@ def file_of(place: str) -> str:
     return (spec and spec.origin) or ""
 
 
-# -- extras ------------------------------------------------------------------------------------------------------------
+# -- optional libraries ------------------------------------------------------------------------------------------------
 # Says how to install the library that an optional feature needs.
 
 NEEDED = {

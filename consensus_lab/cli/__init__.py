@@ -1,6 +1,8 @@
 """The command line: one module for each command, imported when that command is used.
 
 The short help texts are here, so that `consensus-lab --help` needs none of those modules and starts at once.
+
+What every command needs for its output is here, too: plainer signs, and lines that fit the terminal.
 """
 
 from __future__ import annotations

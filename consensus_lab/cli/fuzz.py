@@ -62,7 +62,7 @@ MANY = 5_000  # from this many seeds on, it pays to start more processes
 WATCHED = 50_000  # events that are played again, to see which rules run
 SEARCH = 30  # time limit in seconds of the search for the shortest run
 NO_RULE_RAISES = Invariant("RULES", "no rule raises an exception", lambda view: None)
-"""Every search stops at a rule that raises. This is its claim if the cast has none."""
+"""Every search stops at a rule that raises. This is its invariant if the cast has none."""
 
 
 class Spent(Exception):
@@ -215,13 +215,13 @@ def prepared(
 
 
 def refuse_unless_a_majority_suffices(cast: Cast) -> None:
-    """Raises BadInput if a right protocol could fail only because a node that its claims need is kept down."""
-    if cast.service is None and not (cast.eventually and all(claim.of_a_majority for claim in cast.eventually)):
+    """Raises BadInput if a right protocol could fail only because a node that its invariants need is kept down."""
+    if cast.service is None and not (cast.eventually and all(invariant.of_a_majority for invariant in cast.eventually)):
         raise BadInput(
             "--minority-down cannot judge this cast:\n"
             "it does not promise progress while nodes stay down.\n"
             "Leave the option out. A cast makes that promise with a service, or with\n"
-            "@invariant(..., of_a_majority=True) on each of its claims about the end."
+            "@invariant(..., of_a_majority=True) on each of its goals."
         )
 
 
@@ -316,7 +316,7 @@ def filed_as(name: str) -> Iterator[None]:
 def tell_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
     """Search for a shorter run with the same faults, and print it."""
     if isinstance(failure.error, InvariantViolated) and failure.error.repaired is not None:
-        click.echo("\n" + tr("--shortest searches for a violated invariant; this run failed a claim about its end."))
+        click.echo("\n" + tr("--shortest searches for a violated invariant; this run missed a goal at its end."))
         return
     click.echo(in_clauses("\nSearching for the shortest failing run with at most these faults and timeouts ..."))
     verdict = searched(cast, finding, SEARCH).judge(Always(cast.invariants or (NO_RULE_RAISES,)))
@@ -352,8 +352,8 @@ def conclude(campaign: Campaign | ParallelCampaign, wanted: int, stopped: str | 
 def details(campaign: Campaign | ParallelCampaign, stopped: str | None) -> Iterator[tuple[str, str]]:
     """What was checked, and what happened."""
     statistics, cast = campaign.statistics, campaign.cast
-    yield "always", ", ".join(claim.name for claim in cast.invariants) or "nothing is checked"
-    yield "at last", ", ".join(claim.name for claim in cast.eventually) or "nothing is checked"
+    yield "always", ", ".join(invariant.name for invariant in cast.invariants) or "nothing is checked"
+    yield "at last", ", ".join(invariant.name for invariant in cast.eventually) or "nothing is checked"
     if schedule := campaign.schedule:
         seconds = f"{schedule.patience_with(cast):g}"
         if schedule.spares_a_minority(cast):

@@ -249,7 +249,7 @@ def say(line: str) -> None:
     click.echo(fitted(line), color=False if os.environ.get("NO_COLOR") else None)
 
 
-# -- stage report ------------------------------------------------------------------------------------------------------
+# -- the stages of a project -------------------------------------------------------------------------------------------
 # What ``grade`` and ``learn`` say about the stages of a project: where the student stands, and what to do next.
 
 TRY_AGAIN = (

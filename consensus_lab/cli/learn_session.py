@@ -408,7 +408,7 @@ def report_once(session: LearnSession) -> bool:
     return session.has_passed
 
 
-# -- learn questions ---------------------------------------------------------------------------------------------------
+# -- predictions -------------------------------------------------------------------------------------------------------
 # A prediction in ``consensus-lab learn``: one story at a time is drawn, and the student chooses its end by a key.
 #
 # After a right choice the rest of the run is played. After a wrong one that would give the answer away, so the story is
@@ -577,7 +577,7 @@ def _styled(span: Span) -> str:
     return click.style(span.text, fg=COLOURS.get(span.tone), bold=span.bold or None, dim=is_pale or None)
 
 
-# -- learn failure -----------------------------------------------------------------------------------------------------
+# -- a failure ---------------------------------------------------------------------------------------------------------
 # A failure as ``consensus-lab learn`` shows it: the cause, and as much of the rest as the terminal has room for.
 #
 # The raw steps of a run are left to the key o, for the board draws them and tells them in plain sentences. Of a run
@@ -630,7 +630,7 @@ def debug_case(file: Path, number: int) -> None:
     click.pause(tr("Press any key to go back."))
 
 
-# -- keyboard ----------------------------------------------------------------------------------------------------------
+# -- single keys -------------------------------------------------------------------------------------------------------
 # Reads single keys from the terminal, with a time limit, so that the program can do other things in between.
 
 Read = Callable[[float], str]

@@ -59,21 +59,21 @@ def requests_of(scenario: Scenario, simulated: Performance) -> list[tuple[Addres
 
 
 def print_result(left: Aftermath) -> None:
-    """Print the result for each invariant, what each node decided, and which claims were not judged."""
+    """Print the result for each invariant, what each node decided, and which invariants were not judged."""
     refuted = {violation.invariant.name: violation.witness for violation in left.violations()}
     click.echo()
-    for claim in left.cast.invariants:
-        unseen = left.unseen(claim)
-        verdict = f"✗ {claim}: {refuted[claim.name]}" if claim.name in refuted else f"✓ {claim}"
-        click.echo(f"  ? {claim}: not judged, it needs {unseen}" if unseen else f"  {verdict}")
+    for invariant in left.cast.invariants:
+        unseen = left.unseen(invariant)
+        verdict = f"✗ {invariant}: {refuted[invariant.name]}" if invariant.name in refuted else f"✓ {invariant}"
+        click.echo(f"  ? {invariant}: not judged, it needs {unseen}" if unseen else f"  {verdict}")
     click.echo()
     for address in left.cast.addresses:
         click.echo(f"  {address:<12} {known_decisions(left, address)}")
-    unjudged = [claim.name for claim in left.cast.invariants if left.unseen(claim)]
+    unjudged = [invariant.name for invariant in left.cast.invariants if left.unseen(invariant)]
     if unjudged:
-        judged = [claim.name for claim in left.cast.invariants if claim.name not in unjudged]
+        judged = [invariant.name for invariant in left.cast.invariants if invariant.name not in unjudged]
         click.echo(f"\n  Judged: {', '.join(judged) or 'none'}. Not judged: {', '.join(unjudged)}.")
-        click.echo("  The exit code covers only what was judged. Run it without --on tcp to judge all claims.")
+        click.echo("  The exit code covers only what was judged. Run it without --on tcp to judge all invariants.")
 
 
 def known_decisions(left: Aftermath, address: Address) -> str:

@@ -95,9 +95,11 @@ def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[
     refuted: dict[str, str] = {}
     for violation in violations:
         refuted.setdefault(violation.invariant.name, violation.witness)
-    for claim in world.cast.invariants:
-        witness = refuted.get(claim.name)
-        click.echo(f"  ✓ {claim.in_words}" if witness is None else f"  ✗ {claim.in_words}: {translated(witness)}")
+    for invariant in world.cast.invariants:
+        witness = refuted.get(invariant.name)
+        click.echo(
+            f"  ✓ {invariant.in_words}" if witness is None else f"  ✗ {invariant.in_words}: {translated(witness)}"
+        )
     if refuted and world.cast.service is not None:
         for line in world.cast.service.drawing(world):
             click.echo(f"    {line}".rstrip())

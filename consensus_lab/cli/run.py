@@ -204,7 +204,7 @@ def perform(scenario: Scenario, seed: int | None = None, most: int = MOST_STEPS)
         return stop.performance, str(stop)
 
 
-# -- adversaries -------------------------------------------------------------------------------------------------------
+# -- with an adversary -------------------------------------------------------------------------------------------------
 # Runs the cast of a scenario with an adversary, which picks every step in place of the script.
 
 

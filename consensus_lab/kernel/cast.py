@@ -59,7 +59,7 @@ class Cast:
     `parameters` are the arguments that made the cast (``participants=2``). A trace contains them, so a replay can make
     the same cast.
     `invariants` must hold in every state. `eventually` must hold at the end, some time after all faults are repaired.
-    `withstands` are the kinds of fault, by name, that the claims allow for; None means every kind.
+    `withstands` are the kinds of fault, by name, that the invariants allow for; None means every kind.
     `recurrence` names the numbers that grow without end, for searches of runs that never end.
     `stands_for(word, decision)` says whether a message or announcement gives a node the outcome of a decision without
     the decision itself, as a snapshot does.
@@ -105,8 +105,8 @@ class Cast:
                 )
         self._refuse_bad_requests()
         self._refuse_bad_service()
-        for name, claims in (("invariants", self.invariants), ("eventually", self.eventually)):
-            fits = isinstance(claims, Collection) and all(isinstance(claim, Invariant) for claim in claims)
+        for name, invariants in (("invariants", self.invariants), ("eventually", self.eventually)):
+            fits = isinstance(invariants, Collection) and all(isinstance(each, Invariant) for each in invariants)
             refuse_unless(fits, f"{name} must be a tuple of functions with @invariant, as in {name}=(agreement,)")
 
     def _refuse_bad_requests(self) -> None:

@@ -81,7 +81,7 @@ Effect = Send | Force | Append | SetTimer | CancelTimer | Decide | Note
 """Anything that a rule can ask for through its `Context`."""
 
 
-# -- context -----------------------------------------------------------------------------------------------------------
+# -- the context -------------------------------------------------------------------------------------------------------
 
 LONGEST = 1e9
 """Seconds, some thirty years: longer than any timer waits."""

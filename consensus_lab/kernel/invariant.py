@@ -1,4 +1,4 @@
-"""Invariants: claims that must hold in every state of every run.
+"""Invariants: properties that must hold in every state of every run.
 
 Each has a sentence and a check that says why it fails. The check sees a `View`: the processes, their decisions and
 their disks. A view can be a simulated world, a state of the checker, or the state of real processes.
@@ -38,7 +38,7 @@ Commute = Callable[[Decision, Decision], bool]
 
 
 class Unseen(BaseException):
-    """A view lacks `what` a claim reads, so the claim is not judged. `advice` says how it can be.
+    """A view lacks `what` an invariant reads, so the invariant is not judged. `advice` says how it can be.
 
     This is no `Exception`, so that a check cannot catch it by accident and answer without what it needs.
     """
@@ -51,12 +51,12 @@ class Unseen(BaseException):
 
     @property
     def name(self) -> str:
-        """The name of the claim that asked."""
+        """The name of the invariant that asked."""
         return self.claim.name if self.claim else "the goal"
 
     @property
     def sentence(self) -> str:
-        """Which claim needs what, and how it can be judged."""
+        """Which invariant needs what, and how it can be judged."""
         return f"{self.name} needs {self.what}; {self.advice}"
 
 
@@ -83,9 +83,9 @@ class View(Protocol):
 
     @property
     def chronicle(self) -> Sequence[Decision]:
-        """All decisions in the order in which they happened, for claims about the order between nodes.
+        """All decisions in the order in which they happened, for invariants about the order between nodes.
 
-        A search keeps this order only if a claim reads it. After a run on TCP it is unknown.
+        A search keeps this order only if an invariant reads it. After a run on TCP it is unknown.
         """
         ...
 
@@ -123,7 +123,7 @@ class View(Protocol):
 
 
 Check = Callable[[View], str | None]
-WHAT_TO_RETURN = "a claim returns None if it holds, or a sentence that says what refutes it"
+WHAT_TO_RETURN = "an invariant returns None if it holds, or a sentence that says what refutes it"
 
 
 class Violation(NamedTuple):
@@ -143,9 +143,9 @@ class Violation(NamedTuple):
 
 @dataclass(frozen=True)
 class Invariant:
-    """A named claim. `check` returns None if it holds, else a sentence that says what refutes it.
+    """A property with a name. `check` returns None if it holds, else a sentence that says what refutes it.
 
-    `of_a_majority`: a claim about the end that must come true also while a minority of the servers stays down.
+    `of_a_majority`: a goal that must come true also while a minority of the servers stays down.
     """
 
     name: str
@@ -164,8 +164,8 @@ class Invariant:
     def refute(self, view: View, stopped: TimeLimit | None = None) -> Violation | None:
         """The violation in this view, or None. Raises Unseen.
 
-        A check that raises, or returns True or False, has not shown that the claim holds. That counts as a violation,
-        whose witness names the place of the mistake.
+        A check that raises, or returns True or False, has not shown that the invariant holds. That counts as a
+        violation, whose witness names the place of the mistake.
 
         The time limit of a whole run may strike inside a correct check. So a check that was `stopped` runs once more:
         if it is endless, it is stopped again, and otherwise the run's time is up and the TimeLimit is passed on.
@@ -219,7 +219,7 @@ def summary(work_out: Callable[Concatenate[View, About], T]) -> Callable[Concate
 
 
 def first_of(view: View, wrong_with: Callable[[View, Address], str | None]) -> str | None:
-    """For a claim about each node alone: what is wrong with the first node of which `wrong_with` says something.
+    """For an invariant about each node alone: what is wrong with the first node of which `wrong_with` says something.
 
     Make `wrong_with` a summary. Then a search asks it once for each state of a node, not for each combination.
     """

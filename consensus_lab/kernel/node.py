@@ -116,7 +116,7 @@ def leaves_the_node(effect: Effect) -> bool:
     return type(effect) is Decide or (type(effect) is Send and not effect.eager)
 
 
-# -- the host ----------------------------------------------------------------------------------------------------------
+# -- what a host provides ----------------------------------------------------------------------------------------------
 # What a node's host must provide: a bus, a clock and a journal. `sim` and `net` implement them.
 #
 # A protocol does not use these classes; it uses its Context. The tests in tests/conformance run the same cases on the

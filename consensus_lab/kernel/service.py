@@ -80,7 +80,7 @@ def _who_waits(view: View) -> str | None:
 
 
 ANSWERED = Invariant("ANSWERED", "every request is answered in the end", _who_waits)
-"""The claim of progress, for `Cast.eventually`. It is about the requests of the cast."""
+"""The goal of progress, for `Cast.eventually`. It is about the requests of the cast."""
 
 
 def stall(waiting: Sequence[Waiting], service: Service | None = None) -> Violation:

@@ -316,7 +316,7 @@ def _instead_of(name: str) -> str:
     return suggest(name, (*all_protocols(), *scenario_files()), listing)
 
 
-# -- roles -------------------------------------------------------------------------------------------------------------
+# -- the role of a user's class ----------------------------------------------------------------------------------------
 # Finds the protocol in which a user's class plays, and the parameter of its cast that takes the class.
 
 Playing = tuple[str, tuple[tuple[str, str], ...]]

@@ -1,6 +1,7 @@
-"""Questions for the audience, asked before a step: ``ask What will a2 answer? | Promise | *nothing | Nack``.
+"""What a story says besides its steps: questions for the audience, and how its rounds are told.
 
-The right answer has a star. The stepping screen counts the votes; `consensus-lab run` passes over a question.
+A question is asked before a step: ``ask What will a2 answer? | Promise | *nothing | Nack``. The right answer has a
+star. The stepping screen counts the votes; `consensus-lab run` passes over a question.
 """
 
 from __future__ import annotations

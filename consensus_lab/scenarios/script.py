@@ -10,7 +10,7 @@
     run until p1 decided Commit(T1)
     expect quiet
 
-A step is narration (``>``), a choice, ``run``, ``expect``, a question (`polls`), or a word on the rounds (`folds`).
+A step is narration (``>``), a choice, ``run``, ``expect``, a question, or a word on the rounds (`narration`).
 ``#`` at the beginning or after a blank starts a remark.
 Letter case, blanks and the signs that editors write for ``->`` and ``:`` make no difference (`language.typed_text`).
 """

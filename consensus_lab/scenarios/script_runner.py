@@ -85,7 +85,7 @@ class Stage:
         self.folds[len(self.steps)] = Fold(sentence, next(reversed(self.folds.values()), Fold()).detail)
 
     def unfold(self, detail: str = DETAILS[0]) -> None:
-        """From here on make more rounds than usual; see `folds.DETAILS`."""
+        """From here on make more rounds than usual; see `narration.DETAILS`."""
         if detail not in DETAILS:
             raise ValueError(f"unfold takes one of {', '.join(DETAILS)}, not {detail!r}")
         self.folds[len(self.steps)] = Fold(detail=detail)

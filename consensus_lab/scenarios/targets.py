@@ -175,7 +175,7 @@ def with_defaults(name: str, parameters: Parameters, *, search: bool = False) ->
     yield from ((word, text) for word, text in usual if word not in given)
 
 
-# -- free run ----------------------------------------------------------------------------------------------------------
+# -- a run without a script --------------------------------------------------------------------------------------------
 # A run without a script and without faults, until there is nothing left to decide. It shows any cast at work.
 
 MOST_STEPS = 200

@@ -1,4 +1,4 @@
-"""Reads text files and numbers from users. Each error is a sentence."""
+"""Reads text files, numbers and names from users. Each error is a sentence."""
 
 from __future__ import annotations
 

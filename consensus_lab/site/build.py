@@ -29,7 +29,7 @@ from consensus_lab.site.sources import REPOSITORY, SOURCES, BuildFailed
 from consensus_lab.site.workbench.data import write_lessons
 from consensus_lab.site.workbench.editor import add_editor
 
-# -- settings ----------------------------------------------------------------------------------------------------------
+# -- addresses ---------------------------------------------------------------------------------------------------------
 # Where the site will be published, where its sources are edited, and where they are cloned from.
 #
 # The pages themselves work anywhere, also as files. Only three things need the public address: the sitemap, the
@@ -77,7 +77,7 @@ def _folder(address: str) -> str:
 ANYWHERE = Addresses()
 
 
-# -- build -------------------------------------------------------------------------------------------------------------
+# -- the build ---------------------------------------------------------------------------------------------------------
 
 MARK = ".consensus-lab-site"
 """A file in every folder that a build has filled: only such a folder is ever emptied again."""

@@ -1,4 +1,4 @@
-"""The site in another language: its own pages and boards in a folder of its own, over the same scripts and styles.
+"""Makes the HTML of the site in one language: its own pages and boards, over the same scripts and styles.
 
 `site/zh/` holds the translated pages. A page without a translation appears in English, and says so.
 """

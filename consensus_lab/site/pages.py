@@ -24,8 +24,7 @@ from consensus_lab.site.tables.costs import cost_table
 from consensus_lab.site.tables.invariants import history_figure, invariant_list, judged_history
 from consensus_lab.site.widgets._figures import widget_figure, widget_files
 
-# -- shell figure ------------------------------------------------------------------------------------------------------
-# The figure of the chapter on the tree: a shell beside the live tree. `player/shell.js` makes it work.
+MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
 
 
 def shell_figure(name: str) -> str:
@@ -39,10 +38,6 @@ def shell_figure(name: str) -> str:
         f"<tree-shell data-search-exclude><p>{instead}</p></tree-shell>\n</figure>"
     )
 
-
-# -- pages -------------------------------------------------------------------------------------------------------------
-
-MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
 
 KINDS: Mapping[str, Callable[..., str]] = {
     "trace": figure,  # PROTOCOL/SCENARIO [FIELD that is shown as held]

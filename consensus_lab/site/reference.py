@@ -1,4 +1,4 @@
-"""Reference pages that are made from the code: the commands' own help, and the docstrings of the kernel."""
+"""Reference pages, made from the code: the commands' help, the kernel, the public API and ZooKeeper's client."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ def _prose(value: object) -> str:
     return (inspect.getdoc(value) or "").replace("<", "&lt;")
 
 
-# -- public api --------------------------------------------------------------------------------------------------------
+# -- the public API ----------------------------------------------------------------------------------------------------
 # The page of the public API, from `public_api.toml`: ``<!-- public: PART -->`` lists the names of one part.
 
 LIST = Path(__file__).parents[1] / "public_api.toml"
@@ -183,7 +183,7 @@ def _module(module: str, names: list[str]) -> Iterator[str]:
     yield f"- {', '.join(others)}\n" if others else ""
 
 
-# -- client api --------------------------------------------------------------------------------------------------------
+# -- ZooKeeper's client ------------------------------------------------------------------------------------------------
 # The reference of ZooKeeper's client, from its code: ``<!-- api: GROUP -->`` lists signatures and docstrings.
 
 CLIENT = "client.ZooKeeper"

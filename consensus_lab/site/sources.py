@@ -1,4 +1,7 @@
-"""Where the pages are: `site/` in a checkout, and a copy inside the package where a wheel was installed."""
+"""The sources of the pages: where they are, and what their heads say.
+
+They are in `site/` in a checkout, and in a copy inside the package where a wheel was installed.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,6 @@ from consensus_lab.scenarios.user_files import BadInput
 PACKAGE = Path(__file__).resolve().parents[1]
 REPOSITORY = PACKAGE.parent
 SOURCES = PACKAGE / "_site" if (PACKAGE / "_site").is_dir() else REPOSITORY / "site"
-
-
-# -- errors ------------------------------------------------------------------------------------------------------------
-# The one error of a build, as a sentence.
 
 
 class BuildFailed(BadInput):

@@ -1,4 +1,7 @@
-"""A state diagram as SVG, drawn from the transitions that were seen: states in columns, edges named by messages."""
+"""The states of a process as a diagram in SVG and as a table, both made from the transitions that were seen.
+
+The diagram has the states in columns, and its edges are named by messages.
+"""
 
 from __future__ import annotations
 
@@ -176,7 +179,7 @@ def _box(state: Any, at: Place) -> str:
     return f'<g><rect class="chart-box" {corner}/>{label}</g>'
 
 
-# -- behaviour ---------------------------------------------------------------------------------------------------------
+# -- what was seen -----------------------------------------------------------------------------------------------------
 # What a protocol was seen doing: its scenarios and seeded storms are played, and every rule that ran is written down.
 #
 # So a diagram drawn from it shows behaviour, not intention, and is never stale. It knows no protocol: a process counts
@@ -268,7 +271,7 @@ def class_named(name: str, class_name: str) -> type[Process]:
     return known[class_name]
 
 
-# -- transitions -------------------------------------------------------------------------------------------------------
+# -- the table ---------------------------------------------------------------------------------------------------------
 # The rules of one class as a table: state × message → rule → next state, as they were seen.
 
 HEADINGS = ("In state", "upon", "it runs", "and is then", "What the rule says of itself")

@@ -2,7 +2,7 @@
 
 Row 0 is the world as it was switched on; row n is the n-th step. Most rows are one line. A row has more when its labels
 need them: each different message leaves on a line of its own, and the event keeps the first line to itself unless there
-is room beside it. So no label has to be cut. `diagram_renderer` draws the lines.
+is room beside it. So no label has to be cut. `DiagramRenderer` draws the lines.
 """
 
 from __future__ import annotations

@@ -98,7 +98,7 @@ class Playback:
         self.app.model.score = score(session)
 
 
-# -- poll --------------------------------------------------------------------------------------------------------------
+# -- a question --------------------------------------------------------------------------------------------------------
 # A question to the audience in the step view. It stands below the diagram, and leaves the last step in sight.
 
 

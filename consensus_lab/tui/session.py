@@ -394,7 +394,7 @@ def in_time(steps: Iterator[WorldStep]) -> Iterator[WorldStep]:
         yield step
 
 
-# -- branch ------------------------------------------------------------------------------------------------------------
+# -- a branch ----------------------------------------------------------------------------------------------------------
 # A branch: one history of a world. Branches share the steps that they have in common.
 
 
@@ -426,7 +426,7 @@ class Branch:
         return Branch(name, self.steps[:at], self, at, at, self.costs[: at + 1], left, self.start)
 
 
-# -- live --------------------------------------------------------------------------------------------------------------
+# -- a live run --------------------------------------------------------------------------------------------------------
 # A session that follows a run which still goes on elsewhere. Its main branch grows; the viewer's own steps fork.
 
 

@@ -73,7 +73,7 @@ def test_a_claim_that_returns_a_truth_value_is_told_what_to_return(answer: bool)
     written(CLAIM, f"return {answer}")
     shown = invoke("run own.py")
     assert shown.exit_code == 1
-    assert f"own.py, line 26, the check returned {answer}: a claim returns None if it holds, or a" in shown.output
+    assert f"own.py, line 26, the check returned {answer}: an invariant returns None if it holds, or a" in shown.output
 
 
 @pytest.mark.parametrize("command", ["run", "fuzz"])

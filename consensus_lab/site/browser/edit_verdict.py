@@ -1,10 +1,10 @@
 """Judges the rules that a reader has edited, by the trials of `trial_plans`.
 
-The verdict is red if a run breaks a claim. It blames the edit only if the original rules pass the same trial, because
-many figures show a protocol that is wrong on purpose. It is green only if nothing was found, every search of the proof
-came to its end and was not tiny, every changed line ran in one of these searches, every story still ends as it is told,
-and no step leaves out what the original rules do (see `deviations`). The last two conditions cover the promises that no
-claim states. In all other cases the verdict is neutral, and says what is missing.
+The verdict is red if a run breaks an invariant. It blames the edit only if the original rules pass the same trial,
+because many figures show a protocol that is wrong on purpose. It is green only if nothing was found, every search of
+the proof came to its end and was not tiny, every changed line ran in one of these searches, every story still ends as
+it is told, and no step leaves out what the original rules do (see `StepsTaken`). The last two conditions cover what no
+invariant states. In all other cases the verdict is neutral, and says what is missing.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ from consensus_lab.sim import Pick, Submit, WorldStep
 from consensus_lab.sim.coverage import Coverage, received_by, watching
 from consensus_lab.site.browser.edited_rules import Edits, Line
 from consensus_lab.site.browser.trial_plans import trials_for
-from consensus_lab.site.browser.trials import RAISES, Exhaustive, Known, Outcome, Tell, Trial, claims_of, judging
+from consensus_lab.site.browser.trials import RAISES, Exhaustive, Known, Outcome, Tell, Trial, invariants_of, judging
 
 
 def on_the_board(cast: Cast) -> Cast:
-    """Without the claim that counts the requests of the cast: on the board the reader may add others."""
-    return cast.claiming(*(claim for claim in cast.invariants if claim is not fitting))
+    """Without the invariant that counts the requests of the cast: on the board the reader may add others."""
+    return cast.claiming(*(invariant for invariant in cast.invariants if invariant is not fitting))
 
 
 class EditCheck:
@@ -79,19 +79,19 @@ class EditCheck:
         deviation = next(filter(None, (taken.deviation(self.edits) for taken in self.taken.values())), "")
         sure = (trial for trial in self.passed if _proves(trial) or not getattr(trial, "faults", True))
         if deviation and not any(self.unedited(trial, "").broken for trial in sure):  # a repair has to deviate
-            headline = tr("Not proved: the claims hold, but they do not cover all that your change does.")
+            headline = tr("Not proved: the invariants hold, but they do not cover all that your change does.")
             return Finding(Ruling.UNDECIDED.value, headline, [deviation, *self._account()])
         return Finding(Ruling.PROVED.value, translated("proved within this bound"), self._account())
 
     def _own_outcome(self, trial: Trial) -> Outcome:
-        """The outcome without the claims that the original rules break, too: they must not hide a new mistake."""
-        claims = set(claims_of(trial.cast))
+        """The outcome without the invariants that the original rules break, too: they must not hide a new mistake."""
+        invariants = set(invariants_of(trial.cast))
         if not isinstance(trial, Known):  # other seeds and bounds would find the old mistake again, or miss it by luck
-            claims -= {outcome.broken for earlier, outcome in self.inherited if not isinstance(earlier, Known)}
+            invariants -= {outcome.broken for earlier, outcome in self.inherited if not isinstance(earlier, Known)}
         while True:
             RAN.clear()
             with watching(self.taken[trial]) if self.taken else nullcontext():
-                outcome = trial.outcome(self.edits.cast(judging(trial.cast, claims)), self.tell)
+                outcome = trial.outcome(self.edits.cast(judging(trial.cast, invariants)), self.tell)
             self.ran |= RAN
             self.searched |= RAN if _proves(trial) else set()
             if not outcome.broken or self.unedited(trial, outcome.broken).broken != outcome.broken:
@@ -100,19 +100,21 @@ class EditCheck:
                 self.inherited.append((trial, outcome))
             if outcome.broken == RAISES:
                 return Outcome()
-            claims.remove(outcome.broken)
+            invariants.remove(outcome.broken)
 
     def _is_as_told(self, trial: Trial) -> bool:
         """Whether this is a script that goes well with the original rules. Any other should change after a fix."""
         original = self.unedited(trial, "") if isinstance(trial, Known) else None
         return original is not None and not original.broken and not original.unmet
 
-    def unedited(self, trial: Trial, claim: str) -> Outcome:
-        """What the original rules do in this trial, if only this claim is judged; without one, if all are."""
-        if claim not in trial.unedited:
+    def unedited(self, trial: Trial, invariant: str) -> Outcome:
+        """What the original rules do in this trial, if only this invariant is judged; without one, if all are."""
+        if invariant not in trial.unedited:
             with self.edits.suspended():
-                trial.unedited[claim] = trial.outcome(judging(trial.cast, [claim]) if claim else trial.cast, self.tell)
-        return trial.unedited[claim]
+                trial.unedited[invariant] = trial.outcome(
+                    judging(trial.cast, [invariant]) if invariant else trial.cast, self.tell
+                )
+        return trial.unedited[invariant]
 
     def _shown(self, trial: Trial, outcome: Outcome, remark: str) -> Finding:
         """Shortening leaves out deliveries, which loses messages. So it must not be used on a protocol that assumes
@@ -167,13 +169,13 @@ class EditCheck:
                 known=sum(isinstance(trial, Known) for trial in self.passed),
                 runs=f"{sum(outcome.runs for outcome in self.passed.values()):,}",
             ),
-            tr("Judged: {claims}.", claims=tr(", ").join(claim.name for claim in cast.invariants)),
+            tr("Judged: {claims}.", claims=tr(", ").join(invariant.name for invariant in cast.invariants)),
             tr("Progress was judged only at the end of the random runs."),
         ]
 
 
 def not_to_blame() -> str:
-    return tr("The original rules break this claim, too: your change has neither caused nor fixed that.")
+    return tr("The original rules break this invariant, too: your change has neither caused nor fixed that.")
 
 
 def _decisions(outcome: Outcome) -> set[str]:
@@ -194,7 +196,7 @@ def _lines(lines: Iterable[Line]) -> str:
 # -- deviations --------------------------------------------------------------------------------------------------------
 # Finds a step in which a reader's rules deviate from the original ones, by taking each step again with both.
 #
-# A chapter promises more than its claims state, and a timeout or a retry often makes up for a lost answer or record.
+# A chapter promises more than its invariants say, and a timeout or a retry often makes up for a lost answer or record.
 # The reader's rules may send and force more. Any other difference may be a mistake, so the verdict is neither green nor
 # red.
 
@@ -242,7 +244,7 @@ def _difference(old: list[Any], new: list[Any]) -> str:
     return "" if all(each in rest for each in old) else tr("your rules then act in another order than the original")
 
 
-# -- findings ----------------------------------------------------------------------------------------------------------
+# -- the verdict in words ----------------------------------------------------------------------------------------------
 # The verdict of "Check every schedule", and the plain words for what was searched.
 
 FEWEST_STATES = 100
@@ -260,7 +262,7 @@ class Finding(NamedTuple):
     given: int = 0  # the steps of the counterexample that were taken before the search
     cast_name: str = ""  # for `schedules.cast_named`; empty for the cast of the run in sight
     board: str = ""
-    inherited: bool = False  # whether the original rules break the same claim
+    inherited: bool = False  # whether the original rules break the same invariant
 
 
 def cast_in_words(cast: Cast) -> str:

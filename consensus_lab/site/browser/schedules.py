@@ -77,7 +77,7 @@ def search(
     world = steps[-1].world if steps else start
     notes = [] if start.cast.invariants else [tr("These nodes do not promise this; the search asks it all the same.")]
     if steps and world.violations(claims):
-        notes.append(tr("A claim is violated here already, so the search began at the start of the run."))
+        notes.append(tr("An invariant is violated here already, so the search began at the start of the run."))
         world, steps = start, []
     limits = {"seconds": LONGEST_SEARCH, **bound}
     if world.network.cuts:  # a search knows of cut links only if it may cut one
@@ -131,7 +131,7 @@ def _claims(cast: Cast) -> tuple[Invariant, ...]:
 
 def _nothing_claimed(cast: Cast) -> str:
     if cast.protocol == "zookeeper":
-        return tr("Nothing was checked: the claims are about recipes such as a lock, and no client here runs one.")
+        return tr("Nothing was checked: the invariants are about recipes such as a lock, and no client here runs one.")
     return tr("Nothing was checked: this protocol claims nothing that must hold in every state.")
 
 

@@ -42,7 +42,7 @@ def trials_for(figure: Scenario, methods: Collection[str]) -> Iterator[Trial]:
     yield from long
 
 
-def _claiming_all(cast: Cast) -> Cast:
+def _with_all_invariants(cast: Cast) -> Cast:
     """With the promises that the chapter makes beside those of the cast."""
     own = descriptor_of(cast)
     more = map(own.code, own.edits.invariants)
@@ -57,7 +57,7 @@ def _planned(name: str, variant: Words, own: Words) -> tuple[list[Trial], ...]:
 
     def made(text: str, kind: str = "cast", *, twice: bool = False) -> tuple[str, Cast]:
         load, words = getattr(protocol(name), "LOAD", ()), read_parameters(text)
-        cast = _claiming_all(make_cast(name, dict([*load, *variant, *words]).items()))
+        cast = _with_all_invariants(make_cast(name, dict([*load, *variant, *words]).items()))
         cast = cast.claiming(*cast.invariants, *map(described.code, plan.planned_invariants))
         again = [(cast.requests[0][0], cast.requests[-1][1])] if twice else []
         goals = (*cast.eventually, *map(described.code, plan.planned_goals))
@@ -88,7 +88,7 @@ def _one_request(name: str, cast: Cast) -> Known:
 def _stories(name: str, variant: Words) -> list[Known]:
     stories = (load_scenario(story) for story in scenario_files() if story.startswith(f"{name}/"))
     alike = (story for story in stories if set(variant_of(name, story.cast.parameters)) == set(variant))
-    return [Known(story.name, _claiming_all(story.cast), story) for story in alike]
+    return [Known(story.name, _with_all_invariants(story.cast), story) for story in alike]
 
 
 def variant_of(name: str, parameters: Mapping[str, Any]) -> Words:
@@ -107,7 +107,7 @@ def _mistakes(name: str, variant: Words) -> list[tuple[str, Known, Exhaustive | 
     """For each wrong answer: the method that it changes, and the script and the search that refute it."""
 
     def made(parameters: Mapping[str, Any]) -> Cast:
-        return _claiming_all(make_cast(name, dict([*cast_words(parameters), *variant]).items()))
+        return _with_all_invariants(make_cast(name, dict([*cast_words(parameters), *variant]).items()))
 
     found, scripts = [], dict[tuple[str, Words], Known]()
     for mutant in (each for each in wrong_answers(name) if set(variant_of(name, each.cast)) <= set(variant)):

@@ -35,13 +35,13 @@ MOST_IN_A_LINE = 300
 SHORTENING = 1_500
 """Events that may be played to shorten a counterexample."""
 RAISES = "a rule raises"
-"""It stands for the name of a claim."""
+"""It stands for the name of an invariant."""
 
 Tell = Callable[[dict[str, Any]], None]
 
 
 class Outcome(NamedTuple):
-    """`broken` names the claim that failed, and `unmet` what a script expected in vain. `steps` lead there."""
+    """`broken` names the invariant that failed, and `unmet` what a script expected in vain. `steps` lead there."""
 
     broken: str = ""
     headline: str = ""
@@ -73,10 +73,10 @@ class Trial(ABC):
 
     name: str
     cast: Cast
-    unedited: dict[str, Outcome] = field(default_factory=dict, init=False)  # by the one claim that was judged
+    unedited: dict[str, Outcome] = field(default_factory=dict, init=False)  # by the one invariant that was judged
 
     def outcome(self, cast: Cast, tell: Tell) -> Outcome:
-        """Try the rules in force. `cast` is this trial's, perhaps with fewer claims or with the reader's classes."""
+        """Try the rules in force. `cast` is this trial's, perhaps with fewer invariants or the reader's classes."""
         try:
             return self._try(cast, tell)
         except (RuleFailed, CannotStart) as error:
@@ -86,12 +86,12 @@ class Trial(ABC):
     def _try(self, cast: Cast, tell: Tell) -> Outcome: ...
 
 
-def claims_of(cast: Cast) -> list[str]:
+def invariants_of(cast: Cast) -> list[str]:
     return [claim.name for claim in (*cast.invariants, *cast.eventually)]
 
 
 def judging(cast: Cast, names: Collection[str]) -> Cast:
-    """The cast with only these of its claims."""
+    """The cast with only these of its invariants."""
     always, at_last = (tuple(c for c in claims if c.name in names) for claims in (cast.invariants, cast.eventually))
     return replace(cast, invariants=always, eventually=at_last)
 
@@ -118,7 +118,7 @@ class Known(Trial):
 
 
 class _LenientStage(Stage):
-    """Skips the lines that the edit has made impossible, because the rest of the script may still break a claim."""
+    """Skips the lines that the edit has made impossible, for the rest of the script may still break an invariant."""
 
     missed = Outcome()
 

@@ -1,4 +1,4 @@
-"""What is promised, on a page: the invariants of a protocol, and which consistency models allow a tiny history."""
+"""The invariants of a protocol on a page, and which consistency models allow a tiny history."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The invariants of the cast: what each claims, and whether it holds in this world, with the witness if not."""
+"""Dialogs that report on a run: its invariants, and its coverage.
+
+Each invariant is listed with whether it holds in this world, and with the witness if it does not.
+"""
 
 from __future__ import annotations
 
@@ -25,21 +28,23 @@ class InvariantsDialog(Dialog[None]):
 
     def __init__(self, world: World, colours: Colours) -> None:
         super().__init__(tr("invariants, here and now"))
-        self.table = claims_table(world, colours)
+        self.table = invariants_table(world, colours)
 
     def content(self) -> list[Any]:
         return [VerticalScroll(Static(self.table))]
 
 
-def claims_table(world: World, colours: Colours) -> Table:
+def invariants_table(world: World, colours: Colours) -> Table:
     """Sign, name, sentence; below a violated one its witness."""
     violated = {violation.invariant.name: violation.witness for violation in world.violations()}
     table = Table.grid(padding=(0, 1))
-    for claim in world.cast.invariants:
-        witness = violated.get(claim.name)
+    for invariant in world.cast.invariants:
+        witness = violated.get(invariant.name)
         colour = colours["holds" if witness is None else "violated"]
         table.add_row(
-            Text("✓" if witness is None else "✗", colour), Text(claim.name, "bold"), Text(translated(claim.sentence))
+            Text("✓" if witness is None else "✗", colour),
+            Text(invariant.name, "bold"),
+            Text(translated(invariant.sentence)),
         )
         if witness is not None:
             table.add_row("", "", Text(tr("violated: {witness}", witness=translated(witness)), colour))

@@ -1,4 +1,4 @@
-"""Which nodes and which kinds of events the diagram shows."""
+"""Dialogs that change something: what the diagram hides, which fields are shown, and the sides of a partition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The title line: the scenario, the step, the branch, and whether the invariants hold."""
+"""The lines at the top. The first has the scenario, the step, the branch, and whether the invariants hold."""
 
 from __future__ import annotations
 

@@ -132,7 +132,7 @@ def _timers(model: ViewModel, node: Address, colours: Colours) -> Iterator[Text]
         yield styled((f"◆ {render(armed.timer)}", colours["timer"])).append(f"  {when}", colours["dim"])
 
 
-# -- display -----------------------------------------------------------------------------------------------------------
+# -- a process's own panes ---------------------------------------------------------------------------------------------
 # Panes that processes offer themselves: trees, and texts with marks. See `kernel/display.py`.
 
 

@@ -120,7 +120,7 @@ def _last_step(session: Session, colours: Colours) -> list[Text]:
     ]
 
 
-# -- rule --------------------------------------------------------------------------------------------------------------
+# -- the rule that ran -------------------------------------------------------------------------------------------------
 # The source code of the rule that ran in the last step.
 
 OF_CODE = (

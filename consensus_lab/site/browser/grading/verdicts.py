@@ -1,4 +1,4 @@
-"""A report as a lesson's page shows it, and the run of a failure for the board."""
+"""Grades a lesson in the browser: the report as its page shows it, and the run of a failure for the board."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ PLACE = re.compile(r"(?<![\w/])(\w+\.py)(?:, line |\W{0,2}第 ?)(\d+)")
 
 
 def verdict(book: Workbook, records: list[Json], depth: int, **options: Any) -> Json | None:
-    """Grade with these options of `grade`. None if the page must ask again: see `processes`."""
+    """Grade with these options of `grade`. None if the page must ask again: see `replaying`."""
     processes, events = [Record(**record) for record in records], Events()
     for process in reversed(processes):  # the student's own come before a control run, and must prevail
         events.read(process.log)
@@ -121,7 +121,7 @@ def drawn(book: Workbook, trace: str, step: int) -> Json:
     return with_prints(performance) | {"step": min(step, len(performance.trace))}
 
 
-# -- processes ---------------------------------------------------------------------------------------------------------
+# -- pytest without processes ------------------------------------------------------------------------------------------
 # Starts pytest for the grader where there is only one process.
 #
 # The grader needs processes that are new, and that may die without taking it along. So the page asks the same question

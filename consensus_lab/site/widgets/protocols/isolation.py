@@ -51,7 +51,7 @@ def show(level: str, work: str) -> Shown:
         "REPEATABLE": tr("t2 has read two balances of one account: a non-repeatable read."),
         "NO-PHANTOM": tr("t2 has found an account that was not there before: a phantom."),
     }
-    broken = [anomalies[claim.name] for claim in transactions.INVARIANTS if claim.refute(run[-1])]
+    broken = [anomalies[invariant.name] for invariant in transactions.INVARIANTS if invariant.refute(run[-1])]
     seen = broken[0] if broken else tr("t2 has seen what it would see if the two ran one after the other.")
     price = tr("The price: {who} has had to wait for a lock.", who=waited) if waited else tr("Nobody has waited.")
     return Shown(board(run[-1])._replace(badges={}), f"{seen} {price}")
