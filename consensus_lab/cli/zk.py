@@ -301,7 +301,7 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     "--log",
     metavar="FILE.py:CLASS",
     help="Keep the writes in this replicated log instead of the library's ZAB: a class as in project 21, or "
-    "multi-paxos.",
+    "a protocol such as multi-paxos.",
 )
 def ensemble(
     size: int,

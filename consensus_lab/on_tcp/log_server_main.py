@@ -19,6 +19,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.replicated_log import Submit
+from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.serve.configuration.config import read_config
@@ -27,20 +28,18 @@ from consensus_lab.zookeeper.serve.faults.orders import Orders
 from consensus_lab.zookeeper.serve.foreground import run_server
 from consensus_lab.zookeeper.serve.on_log.member import LogClass, LogMember
 
-LOGS = {"multi-paxos": "consensus_lab.protocols.replicated_log.multi_paxos:MultiPaxos"}
-"""The logs of the library, by the names that `--log` takes."""
-
 
 def load_log(reference: str) -> LogClass:
     """The class of a replicated log, by its name or as ``FILE.py:CLASS``. Raises BadInput if it cannot be one."""
-    if ":" not in reference and reference not in LOGS:
+    logs = {each.name: each for each in descriptors() if each.log}
+    if ":" not in reference and reference not in logs:
         problem = tr(
             "a log is named {names} or FILE.py:CLASS, as in --log my_log.py:Server; {given!r} is neither",
-            names=", ".join(LOGS),
+            names=", ".join(logs),
             given=reference,
         )
         raise BadInput(problem)
-    kind = load_class(LOGS.get(reference, reference))
+    kind = logs[reference].code(logs[reference].log) if reference in logs else load_class(reference)
     if not issubclass(kind, Process) or not kind.hears(Submit):
         raise BadInput(tr("{name} is no replicated log: that is a Process with a rule for Submit", name=kind.__name__))
     log: LogClass = kind

@@ -98,6 +98,7 @@ class Protocol:
     rivals: Texts = ()  # protocols that solve the same problem
     problems: Mapping[str, Texts] = field(default_factory=dict)  # references to kinds of problems, by chapter
     history: tuple[str, str] | None = None  # a reference to a `Reading` of its clients' calls, and the model's name
+    log: str = ""  # a reference to its class as a replicated log, for `zk ensemble --log NAME`
 
     rules: Texts = ("variant",)  # the parameters that choose its rules; the others only say who takes part
     edits: Edits = Edits()
