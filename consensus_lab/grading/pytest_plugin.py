@@ -6,6 +6,7 @@ no other pytest run ever meets it. `grading.grade` makes the report from the log
 
 from __future__ import annotations
 
+import gc
 import math
 import pdb
 import re
@@ -131,6 +132,7 @@ def pytest_configure(config: pytest.Config) -> None:
     if not config.pluginmanager.has_plugin(LEDGER):
         if not in_browser():  # there Python speaks the page's language from its start
             choose()
+            gc.set_threshold(20_000)  # at Python's usual 700, the search for garbage takes a tenth of a grading
         reached = Coverage() if config.getoption("lab_coverage", False) else None
         watcher.set(reached)
         offer_modules(config.getoption("lab_lesson", None))

@@ -19,6 +19,7 @@ from consensus_lab.grading.reports import FORMATS, Report
 from consensus_lab.grading.runner import child_process
 from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import started
+from tests.grading.warm import cold
 
 pytestmark = pytest.mark.long
 
@@ -176,26 +177,26 @@ def test_a_lesson_that_runs_out_of_time_keeps_its_points(tiny: Lesson):
 
 
 def test_code_that_ends_the_process_fails_only_its_exercise(tiny: Lesson):
-    report = graded(tiny, "import os; os._exit(0)")
+    report = graded(tiny, "import os; os._exit(0)", start=cold)
     assert statuses(report) == ["fail", "fail", "pass"]
     assert [result.message for result in report.results[:2]] == [child_process.EXITED, child_process.NOT_RUN]
 
 
 def test_a_call_that_never_returns_costs_its_own_exercise_only_and_is_named(tiny: Lesson):
     """No signal of Python's reaches it."""
-    report = graded(tiny, "return sum(iter(int, 1))")
+    report = graded(tiny, "return sum(iter(int, 1))", start=cold)
     assert statuses(report) == ["fail", "fail", "pass"]
     assert report.results[0].message.startswith(f"count ({tiny.folder / 'submission.py'}, line 4) calls something")
 
 
 def test_a_loop_that_fills_the_memory_costs_its_own_test_only(tiny: Lesson):
-    report = graded(tiny, "full = [n]\n        while n == 1: full += full\n        return n", memory=400)
+    report = graded(tiny, "full = [n]\n        while n == 1: full += full\n        return n", memory=400, start=cold)
     assert statuses(report) == ["fail", "pass", "pass"]
     assert report.results[0].message.startswith("MemoryError")
 
 
 def test_a_test_killed_by_the_system_is_run_again_and_then_counts_as_not_judged(tiny: Lesson):
-    report = graded(tiny, "import os; open('tried', 'a').write('x'); os.kill(os.getpid(), 9)", before=HERE)
+    report = graded(tiny, "import os; open('tried', 'a').write('x'); os.kill(os.getpid(), 9)", before=HERE, start=cold)
     assert (tiny.folder / "tried").read_text("utf-8") == "xxxx"
     assert statuses(report) == ["unjudged", "unjudged", "pass"]
     assert (report.status, report.score) == ("unjudged", 1.0)

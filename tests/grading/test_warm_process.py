@@ -11,6 +11,7 @@ from consensus_lab.grading.runner import warm_process
 from consensus_lab.grading.runner.child_process import EXITED, Start
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
+from tests.grading.warm import cold
 
 pytestmark = pytest.mark.long
 
@@ -32,7 +33,12 @@ def results(folder: Path, text: str, **how: Start) -> list[tuple[str, str]]:
 
 def test_the_results_are_those_of_a_new_interpreter(tmp_path: Path, warm: Start):
     shipped = LESSON.read("exercise.py")
-    assert results(tmp_path, shipped, start=warm) == results(tmp_path, shipped)
+    assert results(tmp_path, shipped, start=warm) == results(tmp_path, shipped, start=cold)
+
+
+def test_a_copy_runs_in_the_folder_of_the_moment(tmp_path: Path, warm: Start, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    assert set(results(Path(), RIGHT, start=warm)) == {("pass", "")}
 
 
 def test_a_file_that_spoils_the_library_does_not_harm_the_next(tmp_path: Path, warm: Start):

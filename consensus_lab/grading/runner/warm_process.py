@@ -71,8 +71,11 @@ def _warming(tests: Path, *options: str) -> subprocess.Popen[bytes]:
 
 def _ask(process: subprocess.Popen[bytes], command: list[str], output: Path) -> None:
     assert process.stdin is not None
+    request = [command[command.index("pytest") + 1 :], str(output), os.curdir]
+    with suppress(OSError):  # the working folder may have been deleted
+        request[-1] = os.getcwd()
     with suppress(OSError):  # it is lost, and the caller will see that it has ended
-        process.stdin.write(json.dumps([command[command.index("pytest") + 1 :], str(output)]).encode() + b"\n")
+        process.stdin.write(json.dumps(request).encode() + b"\n")
 
 
 class Spare:
@@ -162,24 +165,25 @@ def main(tests: Path, *, once: bool) -> None:
     warm_up(tests)
     gc.freeze()
     for request in sys.stdin:
-        arguments, output = json.loads(request)
+        arguments, output, folder = json.loads(request)
         if once:
-            run_pytest(arguments, output)
+            run_pytest(arguments, output, folder)
         pid = os.fork()
         if pid == 0:
             os.setsid()
             print(os.getpid(), flush=True)  # only now is there a group that can be ended by this id
-            run_pytest(arguments, output)
+            run_pytest(arguments, output, folder)
         print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), flush=True)
 
 
-def run_pytest(arguments: list[str], output: str) -> NoReturn:
+def run_pytest(arguments: list[str], output: str, folder: str) -> NoReturn:
     """Be what `child_process.started` starts."""
     code = 1
     try:
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         os.dup2(os.open(output, os.O_WRONLY | os.O_CREAT | os.O_TRUNC), 1)
         os.dup2(1, 2)
+        os.chdir(folder)
         invalidate_caches()
         code = int(import_module("pytest").main(arguments))
         sys.stdout.flush()
