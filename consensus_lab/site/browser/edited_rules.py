@@ -163,7 +163,7 @@ def line_in_rule(error: BaseException | None) -> int | None:
 # each changed statement. Unlike a tracer it slows nothing else down, and it works in every version of Python.
 
 PROBE = "_note_line"
-"""The name by which the reader's code finds `what_ran.RAN.add`."""
+"""The name by which the reader's code finds `unused_rules.RAN.add`."""
 Line = tuple[str, int]
 """The name of a rule, and a line of the reader's text."""
 
