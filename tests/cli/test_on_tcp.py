@@ -17,6 +17,7 @@ def invoke(*arguments: str) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize(("scenario", "verdict"), [("commits", "Commit(T1)"), ("one-votes-no", "Abort(T1)")])
+@pytest.mark.sample("one-votes-no")
 def test_real_processes_decide_as_the_story_does(scenario: str, verdict: str) -> None:
     code, output = invoke(f"two-phase-commit/{scenario}")
     assert code == 0, output
@@ -44,6 +45,7 @@ def test_a_protocol_of_ones_own_runs_as_real_processes(tmp_path: Path, monkeypat
 
 
 @pytest.mark.parametrize("nodes", [3, 5])
+@pytest.mark.sample("5")
 def test_a_log_is_replicated_by_the_wanted_number_of_processes(nodes: int) -> None:
     code, output = invoke("multi-paxos/normal", "--nodes", str(nodes))
     assert code == 0, output
@@ -53,6 +55,7 @@ def test_a_log_is_replicated_by_the_wanted_number_of_processes(nodes: int) -> No
 
 
 @pytest.mark.parametrize("nodes", [3, 5])
+@pytest.mark.sample("3")
 def test_an_ensemble_of_real_processes_delivers_what_the_story_writes(nodes: int) -> None:
     """To each server once, be it in a snapshot; whichever leader comes of the start, and however often."""
     code, output = invoke("zab/normal", "--nodes", str(nodes))

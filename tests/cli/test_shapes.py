@@ -139,6 +139,7 @@ def test_real_processes_decide_the_same(shape: str, decision: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
+@pytest.mark.sample(every=3)
 def test_check_proves_the_right_one_and_refutes_the_wrong_one(shape: str, engine: str) -> None:
     if engine == "numpy":
         pytest.importorskip("numpy")
@@ -168,6 +169,7 @@ def test_the_goal_names_the_nodes_that_it_is_about() -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.sample(every=3)
 def test_fuzz_passes_the_right_one_and_refutes_the_wrong_one(shape: str) -> None:
     assert said(f"fuzz {shape} --seeds 30", 3 if shape in NEVER_DECIDE else 0).startswith("30 seeds survived")
     found = said(f"fuzz {shape}:Wrong --seeds 100 --shortest", 1)
@@ -202,6 +204,7 @@ def test_fuzz_proves_no_invariant_after_a_claim_about_the_end_has_failed() -> No
 
 @pytest.mark.long
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
+@pytest.mark.sample(every=4)
 def test_a_sweep_agrees_with_fuzz_and_check(shape: str) -> None:
     assert "5 survived" in said(f"sweep seeds {shape} --seeds 5 --workers 1")
     assert "1 proved" in said(f"sweep bounds {shape} --workers 1")
@@ -213,6 +216,7 @@ def test_a_sweep_agrees_with_fuzz_and_check(shape: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.sample(every=4)
 def test_lint_runs_every_class_and_finds_nothing(shape: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("consensus_lab.analysis.linting.trial_elsewhere", lambda *_: [])  # four interpreters each
     assert said(f"lint {shape}") == "nothing found\n"

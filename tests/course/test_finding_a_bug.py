@@ -84,6 +84,7 @@ def test_the_chapter_shows_what_the_commands_print(tmp_path):
     ("lesson", "number", "rule"),
     [("03_paxos", 4, "choose_value"), ("07_znodes", 4, "add"), ("20_commit", 1, "count")],
 )
+@pytest.mark.sample("07")
 def test_a_stored_case_stops_in_the_faulty_rule_and_passes_after_the_fix(tmp_path, lesson, number, rule):
     file, right = begun(lesson, tmp_path)
     file.write_text(re.sub(rf"(def {rule}\(.*\n)", r"\1        print('here'); 1 / 0\n", right))

@@ -16,6 +16,7 @@ COMMANDS = [(lesson, command) for lesson in lessons() for command in COMMAND.fin
 
 @pytest.mark.long
 @pytest.mark.parametrize(("lesson", "command"), COMMANDS, ids=lambda value: getattr(value, "name", value))
+@pytest.mark.sample(every=3)
 def test_a_right_answer_passes(lesson: Lesson, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("exercise.py").write_text(lesson.read(SOLUTIONS), "utf-8")

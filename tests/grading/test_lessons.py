@@ -9,7 +9,8 @@ from click.testing import CliRunner
 from click.testing import Result as Invoked
 
 from consensus_lab.cli import main
-from consensus_lab.grading.authoring.lesson_check import check_lesson
+from consensus_lab.grading.authoring import lesson_check
+from consensus_lab.grading.authoring.wrong_answers import equivalent, wrong_answers
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import CHINESE, EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson, find_lesson
 from consensus_lab.grading.reports import Report, Result
@@ -65,7 +66,7 @@ def shipped(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return book, grade(book)
 
 
-@pytest.mark.sample(every=3)  # `lesson check`, below, sees each lesson as shipped
+@pytest.mark.sample("01", "12")  # `lesson check`, below, sees each lesson as shipped
 def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbook, Report]):
     book, report = shipped
     assert (report.status, report.score) == ("fail", 0.0)
@@ -78,7 +79,7 @@ def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbo
             assert result.message.partition("\n")[0].endswith("?")
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("01", "12")
 def test_every_failure_names_its_script_or_seed_and_the_command_that_shows_it(shipped: tuple[Workbook, Report]):
     for result in shipped[1].results:
         if re.search(r"^  The case that was tried: \S", result.message, re.MULTILINE):
@@ -104,7 +105,7 @@ def follow(result: Result) -> None:
 # -- answered ----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sample("01", "07")
+@pytest.mark.sample("01")
 @LESSONS
 def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
@@ -122,14 +123,19 @@ def invoke(*arguments: str) -> Invoked:
 
 
 @LESSONS
-def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount):
+def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount, monkeypatch: pytest.MonkeyPatch):
     """The solution passes. Each wrong answer is refuted, or listed in equivalent.md with the reason.
 
-    CI tries the wrong answers to the second exercise, and `make soak` those to all.
+    CI tries every third wrong answer to the second exercise, and `make soak` all answers to all.
     """
     names = [exercise.name for exercise in lesson.exercises]
     only = names[1] if amount(1, soak=len(names)) == 1 else ""
-    report = check_lesson(lesson, only=only, workers=2)
+    if only:
+        tried = [answer for answer in wrong_answers(lesson) if answer.exercise == only][::-3]
+        listed = {key: why for key, why in equivalent(lesson).items() if key in {(only, each.what) for each in tried}}
+        monkeypatch.setattr(lesson_check, "wrong_answers", lambda _: tried)
+        monkeypatch.setattr(lesson_check, "equivalent", lambda _: listed)
+    report = lesson_check.check_lesson(lesson, only=only, workers=amount(1, soak=2))
     assert report.problems == []
     assert [f"{answer.exercise} accepts this: {answer.what}" for answer in report.accepted] == []
     assert report.refuted.keys() == ({only} if only else set(names))

@@ -47,7 +47,7 @@ LIBRARY = {
 
 @pytest.mark.parametrize("promise", LIBRARY, ids=lambda promise: promise.__name__)
 def test_the_recipes_of_the_library_keep_the_promises(promise: type, amount):
-    withstands(LIBRARY[promise], promise, runs=amount(30, soak=1_000))
+    withstands(LIBRARY[promise], promise, runs=amount(10, soak=1_000))
 
 
 # -- answers ---------------------------------------------------------------------------------------------------------

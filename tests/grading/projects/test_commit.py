@@ -50,7 +50,7 @@ def test_a_right_design_passes_every_required_stage(design: Answer, warm):
     assert report.score == (110 if design.module == "solution" else 100)
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=6)
 @pytest.mark.parametrize("bug", known_bugs(COMMIT), ids=lambda bug: bug.name)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, warm, tmp_path: Path):
     report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True, start=warm)

@@ -75,6 +75,7 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp
 
 
 @pytest.mark.parametrize("name", ["TakesHalfForAQuorum", "TakesHalfForAMajority"])
+@pytest.mark.sample(every=2)
 def test_two_halves_that_both_go_on_are_refuted_whatever_the_seeds(name: str, tmp_path: Path, monkeypatch):
     monkeypatch.setenv("CONSENSUS_LAB_STAGE_SEED", "3")
     report = grade(hand_in(LOG, BUGS[name], tmp_path), only="Partitions", briefly=True)

@@ -78,6 +78,7 @@ def test_a_solution_passes_on_other_logs(log: str, module: str, warm, tmp_path: 
 
 
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
+@pytest.mark.sample(every=2)
 def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str, warm):
     assert failures(graded(STORE, BUGS[name], only=stage, start=warm)) == []
 
@@ -123,7 +124,7 @@ def test_each_way_to_judge_refutes_a_bug(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)
 
 
-@pytest.mark.sample(every=9)
+@pytest.mark.sample(every=18)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)

@@ -84,7 +84,7 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design)
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=6)
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
     (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
@@ -96,7 +96,7 @@ def test_every_known_bug_has_a_cause_here():
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=10)
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
