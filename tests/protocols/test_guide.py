@@ -30,6 +30,7 @@ from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.catalogue import catalogue, title_of
 from tests.protocols import guide
 from tests.released.test_public_api import private_imports
+from tests.sentences.test_terms import faults
 
 pytestmark = pytest.mark.long
 
@@ -90,8 +91,9 @@ def test_it_is_on_the_start_page_in_its_place_before_it_is_imported(installed):
 
 def test_it_speaks_chinese_where_its_catalogue_does(installed):
     with speaking("zh"):
-        assert title_of(STORY) == "主节点还没收齐确认就崩溃了"
+        assert title_of(STORY) == "还没收齐确认就崩溃了"
         assert lecture_files()["lecture/primary-backup"].parent.name == "en"
+    assert [fault for line in guide.FILES["primary_backup/zh.po"].splitlines() for fault in faults(line)] == []
 
 
 def has_its_free_board(target):
@@ -158,7 +160,7 @@ def test_the_sites_python_has_it_and_judges_edits_of_its_rules(installed, tmp_pa
     wrong, right, problem = json.loads(done.stdout)
     assert (wrong.get("ruling"), right.get("ruling")) == ("falsified", "proved"), (wrong, right)
     assert problem["title"] == "Which backups still have the value?"
-    assert "主节点与备份" in laboratory.sentences_in("zh").values()
+    assert "主备复制" in laboratory.sentences_in("zh").values()
 
 
 def test_a_users_file_gets_what_the_descriptor_beside_it_declares(tmp_path, monkeypatch):
