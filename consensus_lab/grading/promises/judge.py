@@ -160,8 +160,10 @@ class _Search:
 
     def judge(self, data: st.DataObject) -> None:
         self.shrinks -= self.smallest is not None
-        trial = Trial(self.kind, self.rule, data.draw)
-        values = {name: data.draw(pool) for name, pool in self.pools.items()}
+        # The same values as from `data.draw`, which takes longer than most rules to note them for reports of its own.
+        draw = getattr(data, "conjecture_data", data).draw
+        trial = Trial(self.kind, self.rule, draw)
+        values = {name: draw(pool) for name, pool in self.pools.items()}
         error = _tried(self.promise, trial, values)
         if error is None:
             if self.shrinks < 0 and not (self.smallest and isinstance(self.smallest[1], Refuted)):
