@@ -25,8 +25,11 @@ from hypothesis.internal.constants_ast import Constants
 QUICK = 1.0
 """Seconds of processor time above which a test is reported as too slow for `make test`."""
 SOAKED = {"first_seed", "amount"}
-FIRST = ("tests/site/test_access.py", "tests/grading/test_lessons.py")
-"""These files begin a run. One builds the site, for which later tests would wait idle, and the other takes longest."""
+BUILT_SITE = ("tests/site/test_", "tests/site/workbench/")
+"""On a small machine one worker runs all of these files. They share the stories that the site's build has played, a
+browser, and the snapshots of Python in that browser."""
+FIRST = (*BUILT_SITE, "tests/site/", "tests/grading/")
+"""A run begins with these, in this order. They take longest, so no worker is left alone with them at the end."""
 
 running_a_quick_test = False
 
@@ -42,6 +45,7 @@ def pytest_configure(config: pytest.Config) -> None:
     Hypothesis also draws from the constants in all of our modules that the process has imported so far. These depend on
     the tests that a worker of xdist got before, so the same seed would give other examples in each run.
     """
+    gc.set_threshold(10_000)  # else the collector walks over thousands of collected tests again and again
     soaks = config.getoption("--soak")
     unhurried = {"deadline": None, "suppress_health_check": [hypothesis.HealthCheck.too_slow]}
     settings.register_profile("suite", database=None, derandomize=not soaks, print_blob=True, **unhurried)
@@ -76,15 +80,26 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     else:
         wanted = {item for item in items if not item.get_closest_marker("soak")} - set(outside_the_samples(items))
     config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
-    items[:] = sorted((item for item in items if item in wanted), key=lambda item: not item.nodeid.startswith(FIRST))
+    items[:] = sorted((item for item in items if item in wanted), key=place_in_the_run)
     if not config.getoption("--soak"):
         for test in {item.function for item in items if hasattr(item.function, "hypothesis")}:
             play_a_sample(test)
 
 
-def pytest_collection_finish() -> None:
-    """The garbage collector need not walk over thousands of collected tests again and again while they run."""
-    gc.set_threshold(10_000)
+def place_in_the_run(item: pytest.Item) -> int:
+    return next((place for place, path in enumerate(FIRST) if item.nodeid.startswith(path)), len(FIRST))
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
+    """`--dist loadfile`, for which `BUILT_SITE` counts as one file. With many workers that one would end last."""
+    from xdist.scheduler import LoadFileScheduling
+
+    class SharingTheSite(LoadFileScheduling):
+        def _split_scope(self, nodeid: str) -> str:
+            return "the built site" if nodeid.startswith(BUILT_SITE) else super()._split_scope(nodeid)
+
+    return SharingTheSite(config, log) if config.option.dist == "loadfile" and len(config.option.tx) < 5 else None
 
 
 def is_soaked(item: pytest.Item) -> bool:

@@ -18,6 +18,9 @@ FLAGS = (
     *("--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
     "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",  # nobody else has a name
+    # These only save processor time: no drawing of the browser's own controls, and no spare process for the next page.
+    *("--kiosk", "--disable-gpu-rasterization"),
+    "--disable-features=SpareRendererForSitePerProcess,InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup",
 )
 
 PUBLISHED = Addresses("http://127.0.0.1/course/", "http://127.0.0.1/consensus_lab/edit/main/")

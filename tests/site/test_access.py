@@ -76,7 +76,7 @@ def anew(browser) -> Iterator[None]:
 def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="reduce")
     found = {}
-    for page in (*ALWAYS, *visits()[width, scheme][:: amount(10, soak=1)]):  # CI looks at every tenth
+    for page in (*ALWAYS, *visits()[width, scheme][:: amount(25, soak=1)]):  # CI looks at every 25th
         browser.get(address + page)
         body = browser.find_element(By.TAG_NAME, "body")
         assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme], page

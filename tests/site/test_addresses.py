@@ -11,13 +11,10 @@ from urllib.parse import urljoin
 from xml.etree import ElementTree
 
 import pytest
-from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.site.build import Addresses
 from consensus_lab.site.sources import LONGEST, BuildFailed, described
 from tests.conftest import REPO
-from tests.patience import PATIENCE
 from tests.site.conftest import PUBLISHED
 
 pytestmark = pytest.mark.long
@@ -129,12 +126,3 @@ def test_a_page_that_has_no_description_gets_its_first_sentences(page, descripti
 def test_an_address_that_no_browser_can_open_is_refused(address):
     with pytest.raises(BuildFailed, match="is no address of a folder; write it like https://"):
         Addresses(site=address)
-
-
-def test_the_search_finds_a_figure_by_its_title(browser, address):
-    browser.get(address + "index.html")
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys(
-        "cooperative termination knows the decision"
-    )
-    found = ".md-search-result__item a[href*='two-phase-commit.html'][href*='#title-peers-help']"
-    WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, found))

@@ -3,12 +3,10 @@
 import re
 
 import pytest
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
-from selenium.webdriver.support.ui import WebDriverWait
 
-from tests.patience import PATIENCE
-from tests.site.player import Player
+from tests.site.conftest import look
+from tests.site.player import Figure, Player
 
 pytestmark = pytest.mark.long
 
@@ -41,8 +39,12 @@ def test_a_figure_tells_its_story_in_chinese(browser, address):
     assert player.find(".tp-node-head strong").text == "coordinator"
 
 
-def test_the_search_finds_a_chinese_word_inside_a_sentence(browser, address):
-    browser.get(f"{address}zh/index.html")
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("悬而未决")
-    found = ".md-search-result__item a[href*='two-phase-commit.html']"
-    WebDriverWait(browser, PATIENCE).until(lambda browser: browser.find_elements(By.CSS_SELECTOR, found))
+def test_on_a_chinese_phone_the_search_answers_behind_a_cut_link(browser, address):
+    """A browser keeps the snapshot of Python for one language, so this comes before the English figures."""
+    look(browser, width=390, height=844)
+    browser.get(address + "zh/distribution.html")
+    figure = Figure(browser, "partition-consistent").take_over()
+    figure.find(".lab-check").click()
+    figure.said(".lab-verdict", "在这个范围内已证明")
+    assert figure.find(".lab-text").rect["y"] > figure.find("svg.board").rect["y"]
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 390

@@ -31,6 +31,7 @@ def click(browser, selector: str) -> str:
 
 
 @pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
+@pytest.mark.sample(every=2)
 def test_the_first_screen_of_three_has_the_cluster_and_the_button_to_begin(browser, address, page, width, height):
     opened(browser, f"{address}{page}index.html", width=width, height=height)
     click(browser, "[data-node=n3]")

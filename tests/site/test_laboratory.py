@@ -3,6 +3,7 @@
 import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import Select
 
 from tests.site.conftest import look
 from tests.site.player import Figure
@@ -114,11 +115,15 @@ def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
     assert "consensus-lab play two-phase-commit/commits" in figure.find(".lab-note").text
 
 
-def test_on_a_chinese_phone_the_search_answers_behind_a_cut_link(browser, address):
-    look(browser, width=390, height=844)
-    browser.get(address + "zh/distribution.html")
+def test_a_rule_that_was_typed_and_not_replayed_is_the_one_that_is_checked(browser, address):
+    browser.get(address + "distribution.html")
     figure = Figure(browser, "partition-consistent").take_over()
-    figure.find(".lab-check").click()
-    figure.said(".lab-verdict", "在这个范围内已证明")
-    assert figure.find(".lab-text").rect["y"] > figure.find("svg.board").rect["y"]
-    assert browser.execute_script("return document.documentElement.scrollWidth") <= 390
+    Select(figure.find(".lab-rule")).select_by_value("ConsistentCopy.refuse")
+    figure.until(lambda: figure.find(".lab-text").get_attribute("data-rule") == "ConsistentCopy.refuse")
+    for answer, verdict in (("(", "has an error"), ("Found(self.version)", "a write is answered as a write")):
+        text = f"def refuse(self, overdue, ctx):\n    self.answer({answer}, ctx)"
+        browser.execute_script("arguments[0].value = arguments[1]", figure.find(".lab-text"), text)
+        figure.find(".lab-check").click()
+        figure.said(".lab-verdict", verdict)
+    assert "counterexample" in figure.texts(".lab-branch")
+    assert not figure.find(".lab-schedules [type=checkbox]").is_selected()

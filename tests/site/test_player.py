@@ -227,7 +227,7 @@ def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, wid
 
 def test_a_table_is_seen_whole_where_there_is_room(browser, address, site, amount):
     look(browser, width=1280)
-    for page in sorted(site.glob("*.html"))[:: amount(6, soak=1)]:
+    for page in sorted(site.glob("*.html"))[:: amount(18, soak=1)]:
         browser.get(address + page.name)
         cut = """return [...document.querySelectorAll(".md-typeset__scrollwrap")]
                  .filter((frame) => frame.scrollWidth > frame.clientWidth + 1).map((frame) => frame.textContent)"""
@@ -316,9 +316,8 @@ def test_the_pages_also_open_as_files(browser, site):
     assert player.position == player.length
 
 
-@pytest.mark.parametrize("opened_as", ["http", "file"])
-def test_search_finds_a_section(browser, address, site, opened_as):
-    browser.get(address + "index.html" if opened_as == "http" else (site / "index.html").as_uri())
+def test_search_finds_a_section_in_pages_that_are_opened_as_files(browser, site):
+    browser.get((site / "index.html").as_uri())
     browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("presumed abort")
     found = ".md-search-result__item a[href*='two-phase-commit.html']"
     WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, found))

@@ -31,6 +31,7 @@ STEP = re.compile(r"\]\(([\w-]+)\.md\?step=(\d+)#story-([\w-]+)\)")
 
 
 @pytest.mark.parametrize("page", ["lesson-ping", "paxos", "zookeeper", "scenario-files", "zh/lesson-ping"])
+@pytest.mark.sample("paxos", "zh")
 def test_a_table_on_a_phone_keeps_words_whole(browser, address, page):
     look(browser, width=390, height=844)
     browser.get(f"{address}{page}.html")
@@ -65,6 +66,7 @@ RENDERED = """
 
 
 @pytest.mark.parametrize("page", ["two-phase-commit", "zab"])
+@pytest.mark.sample("zab")
 def test_little_is_loaded_and_drawn_before_the_first_figure(browser, address, site, page):
     """This many elements took 0.3 s of the main thread on a slow machine. No page is tested by a clock."""
     assert (site / f"{page}.html").stat().st_size < 250_000

@@ -15,6 +15,11 @@ TYPED = {
     "en": COMMITS | {"two phase commit": "two-phase-commit", "thundering herd": "locks", "Session": "sessions"},
     "zh": COMMITS | {"两阶段提交": "two-phase-commit", "惊群": "locks", "paxos": "paxos"},
 }
+IN_THE_TEXT = {
+    "en": ("cooperative termination knows the decision", "[href*='two-phase-commit.html'][href*='#title-peers-help']"),
+    "zh": ("悬而未决", "[href*='two-phase-commit.html']"),
+}
+"""The title of a figure, and a Chinese word inside a sentence, each with the link that it must find."""
 FIRST_RESULT = """
 const [term, done] = arguments;
 const input = document.querySelector("input.md-search__input");
@@ -33,13 +38,15 @@ until(() => !list.querySelector("a"), () => {
 
 
 @pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
-def test_a_search_for_a_term_finds_its_chapter_first(browser, address, amount, language, folder):
+def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, amount, language, folder):
     chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
     listed = [(term, name) for name, terms in chapters.items() for term in terms]
     assert len(dict(listed)) == len(listed) >= 100
     wanted = dict(listed[:: amount(12, soak=1)]) | TYPED[language]
     browser.get(f"{address}{folder}index.html")
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("ZAB")
-    WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, ".md-search-result__item"))
+    words, link = IN_THE_TEXT[language]
+    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys(words)
+    found = f".md-search-result__item a{link}"
+    WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, found))
     first = {term: browser.execute_async_script(FIRST_RESULT, term) for term in wanted}
     assert {term: page for term, page in first.items() if page != f"/course/{folder}{wanted[term]}.html"} == {}

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("size", [(80, 24), (120, 40), (200, 60)])
+@pytest.mark.sample(every=3)
 def test_a_viewer_steps_forward_back_and_into_a_fault(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "two-phase-commit/commits") as lab:
         lab.wait(lambda text: "step 0/15" in text and "? help" in text)

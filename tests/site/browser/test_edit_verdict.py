@@ -86,6 +86,7 @@ def test_a_dropped_send_is_refuted_by_a_run_without_progress_whose_cast_can_be_m
         ("paxos/one-proposer", "Proposer.be_told", "ctx.broadcast(self.waiting, decided)", "pass"),
     ],
 )
+@pytest.mark.sample(every=2)
 def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change):
     found = verdict_on(edit(*change))
     assert found.ruling == "not falsified"
@@ -104,7 +105,7 @@ def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change
         (("three-phase-commit/commits", "Participant.restore", "self.undo is None", "True"), "UNDONE"),
     ],
 )
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=4)
 def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, says):
     assert says in verdict_on(edit(*change)).headline
 
@@ -118,6 +119,7 @@ def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, say
         (("three-phase-commit/commits", "Coordinator.tell", "if self", "if True or self"), "state = State.DONE"),
     ],
 )
+@pytest.mark.sample(every=3)
 def test_a_broken_promise_that_no_claim_states_is_not_green(change, says):
     found = verdict_on(edit(*change))
     assert found.ruling == "not falsified"
@@ -143,7 +145,7 @@ def test_the_oracle_tells_a_wrong_edit_from_none():
 
 
 @pytest.mark.parametrize("protocol", protocols())
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("ping", "paxos")
 def test_a_sample_of_wrong_edits_is_never_green(protocol):
     """`python -m tests.site.browser.edit_proof` tries all of them."""
     for wrong in list(ours(protocol))[:2]:

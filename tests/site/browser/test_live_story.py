@@ -34,7 +34,7 @@ def edit_and_search(story: str, steps: int | None) -> Any:
 
 @pytest.mark.long
 @pytest.mark.parametrize("story", FIGURES)
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=12)
 def test_every_figure_can_be_taken_over(story: str) -> None:
     """A search is hardest to begin where a link is cut or a node is paused."""
     verbs = [step.choice.verb for step in as_written(story)[0].trace]

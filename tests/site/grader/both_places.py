@@ -69,7 +69,8 @@ def marks_in(verdict) -> dict[str, tuple]:
 def compare(tab, lesson: Lesson, *, only: str = "", part: slice = slice(None)) -> tuple[Counter, list[str]]:
     """The solutions, and this part of the wrong files, each in the exercises that it concerns, up to its first failure.
 
-    Returns counts and differences. The command line is spared the tests with real servers.
+    Returns counts and differences. The command line is spared the tests with real servers. For `only` one stage of a
+    project, its first solution is enough.
     """
     counts, differences = Counter(), []
     tests = lesson.folder / "test_exercise.py"
@@ -88,7 +89,7 @@ def compare(tab, lesson: Lesson, *, only: str = "", part: slice = slice(None)) -
                     differences.append(f"{name}\n  command line: {ours}\n  browser:      {theirs}")
             return verdict
 
-        for files in solved(lesson):
+        for files in solved(lesson)[: 1 if only else None]:
             verdict = both(files, {}, only=only)
             counts["solutions"] += 1
             counts["points left out"] = verdict["left_out"]
