@@ -258,7 +258,7 @@ def test_prometheus_finds_the_names_that_apache_gives(tmp_path: Path) -> None:
             "jvm_threads_current",
             'jvm_gc_collection_seconds_count{gc="generation 0"}',
             "jvm_classes_loaded",
-            "process_open_fds",
+            *(["process_open_fds"] if sys.platform == "linux" else []),  # prometheus_client reads it from /proc
         )
         for name in shown_on_dashboards:
             value = re.search(rf"^{re.escape(name)} (\S+)$", page, re.MULTILINE)

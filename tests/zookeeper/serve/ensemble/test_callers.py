@@ -115,7 +115,9 @@ def test_a_member_gets_in_although_strangers_fill_the_port(tmp_path: Path, monke
     asyncio.run(story())
 
 
-def test_a_flood_from_one_host_pushes_out_only_its_own_callers() -> None:
+def test_a_flood_from_one_host_pushes_out_only_its_own_callers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(network, "MOST_CALLERS", 16)  # on macOS a process may open only 256 files
+
     async def story() -> None:
         waiting = Callers("quorum", 10_000, lambda called, address: asyncio.Future(), Complaints())
         sockets = [socket.socket() for _ in range(2 * network.MOST_CALLERS)]
