@@ -15,13 +15,21 @@ from consensus_lab.grading.exercise_text import parse
 from consensus_lab.language.sentences import tr
 
 GRADER = "consensus_lab.grading"
+FIRST_GRADER = (
+    "comparing forecasts games grade grading_plugin lessons mutants.predictions mutants.schedules "
+    "reports trials workbook"
+)
+"""The grader's modules in version 0.1.0, whose paths still lead to it."""
 INSIDES = (
     "pytest", "_pytest", "pluggy", "hypothesis", "gc", "ctypes", "__main__", "sys.modules", "sys.argv", "signal",
-    *(f"{GRADER}.{name}" for name in ("credit", "exercise_checks", "generated", "grade", "lessons", "pytest_plugin")),
-    *(f"{GRADER}.{name}" for name in ("projects", "promises", "recipe_checks", "stories")),
+    GRADER, "consensus_lab.scenarios.rerun", *(f"consensus_lab.lab.{name}" for name in FIRST_GRADER.split()),
     "consensus_lab.mutants.story_files",  # it can read the ends of the lessons' stories
 )  # fmt: skip
 """Modules, and parts of them, that no answer needs."""
+FOR_ANSWERS = tuple(
+    f"{GRADER}.{name}" for name in ("predictions", "schedules", "real_ensemble", "servers.real_ensemble")
+)
+"""What answers import of the grader. All the rest is marked, so that no move and no old path opens a way in."""
 ATTRIBUTES = frozenset(
     ("_getframe", "currentframe", "f_back", "f_locals", "f_globals", "tb_frame", "__code__", "__globals__")
 )
@@ -41,7 +49,7 @@ def _insides(text: str | bytes) -> Iterator[tuple[str, int]]:
     with suppress(SyntaxError, ValueError, RecursionError):  # such a file is not loaded, either
         for node in ast.walk(parse(text)):
             for name in _names(node):
-                if name in ATTRIBUTES or _is_in(name, INSIDES):
+                if name in ATTRIBUTES or (_is_in(name, INSIDES) and not _is_in(name, FOR_ANSWERS)):
                     yield name, getattr(node, "lineno", 1)
 
 

@@ -24,6 +24,7 @@ from consensus_lab.grading.runner.child_process import STOPPED, TIME_IS_UP, Star
 from consensus_lab.grading.runner.events import Events, results_of
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.old_versions.import_paths import moved, next_path
 
 long = pytest.mark.long
 
@@ -254,6 +255,21 @@ def test_no_test_earns_more_than_its_points():
 def test_a_text_that_names_the_insides_is_marked(line: str):
     (mark,) = reaches_in(f"\n{line}")
     assert mark.startswith("line 2 uses ")
+
+
+def place_today(path: str) -> str:
+    """Where the module of an old path is, after up to ten moves."""
+    for _ in range(10):
+        path = next_path(path) or path
+    return path
+
+
+def test_an_old_path_is_marked_like_the_module_of_the_grader_to_which_it_leads():
+    places = {old: place_today(old) for old in moved() if ":" not in old}
+    marked = {path: bool(reaches_in(f"from {path} import name")) for path in (*places, *places.values())}
+    of_grader = {old: place for old, place in places.items() if place.startswith("consensus_lab.grading.")}
+    assert [old for old, place in of_grader.items() if marked[old] != marked[place]] == []
+    assert marked["consensus_lab.grading.same_marks.control"] and not marked["consensus_lab.lab.predictions"]
 
 
 @long
