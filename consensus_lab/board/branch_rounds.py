@@ -3,8 +3,8 @@
 A story is known to its end, so `rounds` may sort it, and its author folds what is dull. A branch grows by one round at
 a time, and nobody has read it before. So its rules are simpler:
 
-1. A round is one wave: the messages of one kind that were in flight together, or the timers of one kind that run out
-   together. The writes and the quiet messages that they cause belong to it. A fault or a request is a round alone.
+1. A round has the messages of one kind that were in flight together, or the timers of one kind that run out together.
+   The writes and the quiet messages that they cause belong to it. A fault or a request is a round alone.
 2. A step is routine if it changes nothing that its node shows, and is a heartbeat or repeats an earlier step.
    A few routine steps hide in the next round. A longer stretch of them is one idle round.
 
@@ -128,10 +128,10 @@ class BranchRound:
         return "shown" if (self.kind == type(content).__name__ if self.shows else changes) else "hidden"
 
     def _is_routine(self, step: WorldStep) -> bool:
-        """Whether a step that changes nothing is a heartbeat or a repeat. A wave shows its repeats with the rest."""
+        """Whether a step that changes nothing is a heartbeat or a repeat. A round shows its repeats with the rest."""
         if is_heartbeat(content_of(step.choice)) and all(is_heartbeat(sent.message) for sent in sends(step)):
             return True
-        return not self.shows and _deed(step) in self.seen
+        return not self.shows and _repeat_key(step) in self.seen
 
     def _open(self, before: World, step: WorldStep) -> None:
         choice, content = step.choice, content_of(step.choice)
@@ -146,9 +146,9 @@ class BranchRound:
     def _remember(self, before: World, step: WorldStep, changes: bool) -> None:
         choice, actor = step.choice, step.choice.actor
         if changes:
-            self.seen = frozenset(deed for deed in self.seen if deed[0] not in (None, actor))
+            self.seen = frozenset(key for key in self.seen if key[0] not in (None, actor))
         elif not _is_injected(before, choice):
-            self.seen |= {_deed(step)}
+            self.seen |= {_repeat_key(step)}
         if isinstance(choice, Deliver) and self.shows:
             self.bursts.add((choice.sender, choice.to, choice.envelope(before).step))
             if changes and leads(step.world.processes[choice.to]) and not leads(before.processes[choice.to]):
@@ -182,7 +182,7 @@ def _is_injected(world: World, choice: Choice) -> bool:
     return not isinstance(choice, Deliver | Fire | Sync)
 
 
-def _deed(step: WorldStep) -> tuple[Address | None, Hashable]:
+def _repeat_key(step: WorldStep) -> tuple[Address | None, Hashable]:
     """The node after whose next change this step would be news again, or None for any node; and what the step did."""
     choice = step.choice
     node = choice.node if isinstance(choice, Fire) else choice.sender if isinstance(choice, Drop) else None

@@ -51,14 +51,14 @@ def next_round(deck: Deck) -> list[WorldStep]:
 
     A rule that fails ends the round before it, and raises RuleFailed if it is the first step.
     """
-    world, wave, steps = deck.world(deck.last), deck.next_wave(), list[WorldStep]()
+    world, growing, steps = deck.world(deck.last), deck.next_branch_round(), list[WorldStep]()
     try:
         with rule_limit():
-            while pick := _rest_of(wave, world, deck.picker) if wave.shows else next_pick(world, deck.picker):
-                if not wave.admits(world, pick.choice, pick.at or world.now):
+            while pick := _rest_of(growing, world, deck.picker) if growing.shows else next_pick(world, deck.picker):
+                if not growing.admits(world, pick.choice, pick.at or world.now):
                     break
                 step = world.step(*pick)
-                if wave.add(world, step) is None:
+                if growing.add(world, step) is None:
                     break
                 steps.append(step)
                 world = step.world
@@ -70,7 +70,7 @@ def next_round(deck: Deck) -> list[WorldStep]:
     return steps
 
 
-def _rest_of(wave: BranchRound, world: World, picker: Seeded) -> Pick | None:
+def _rest_of(growing: BranchRound, world: World, picker: Seeded) -> Pick | None:
     """The next step of a round that has begun.
 
     Its steps may overtake messages that are due at about the same time, as on any network. But a timer is never early
@@ -80,24 +80,26 @@ def _rest_of(wave: BranchRound, world: World, picker: Seeded) -> Pick | None:
     timers = [(due, choice) for due, choice in agenda if isinstance(choice, Fire)]
     for due, timer in timers:
         at = max(due, world.now)
-        if due == timers[0][0] and wave.admits(world, timer, at):
+        if due == timers[0][0] and growing.admits(world, timer, at):
             arriving = [each for each in agenda if each[1].actor == timer.node]
-            if not any(_may_stop(world, wave, choice, timer, when < due) for when, choice in arriving):
+            if not any(_may_stop(world, growing, choice, timer, when < due) for when, choice in arriving):
                 return Pick(timer, at)
     for due, choice in agenda:
         is_overdue = any(when < min(due, world.now) and timer.node == choice.actor for when, timer in timers)
-        if not (isinstance(choice, Fire) or is_overdue) and wave.admits(world, choice, due):
+        if not (isinstance(choice, Fire) or is_overdue) and growing.admits(world, choice, due):
             return Pick(choice, max(world.now, min(due, timers[0][0]) if timers else due))
     return None
 
 
-def _may_stop(world: World, wave: BranchRound, choice: Choice, timer: Fire, is_earlier: bool) -> bool:
+def _may_stop(world: World, growing: BranchRound, choice: Choice, timer: Fire, is_earlier: bool) -> bool:
     """Whether a message must arrive before this timer. A timeout with a range is meant to let another node be first."""
     if not isinstance(choice, Deliver):
         return False
     armed = world.machines[timer.node].armed(timer.timer)
     is_random = armed is not None and armed.low < armed.high
-    return is_heartbeat(choice.message) or (is_earlier and (is_random or choice.envelope(world).serial <= wave.serial))
+    return is_heartbeat(choice.message) or (
+        is_earlier and (is_random or choice.envelope(world).serial <= growing.serial)
+    )
 
 
 def why_nothing(world: World) -> str:

@@ -1,4 +1,7 @@
-"""A run as a deck of slides, one for each round. The screen, the site and `run --rounds` all show a `Deck`."""
+"""A run as a deck of slides, one for each round. The screen, the site and `run --rounds` all show a `Deck`.
+
+A slide marks what has changed since the board before it. On a branch it also says how time passes.
+"""
 
 from __future__ import annotations
 
@@ -132,9 +135,9 @@ class Deck:
             for number in one.numbers:
                 self._homes[number] = at
 
-    def next_wave(self) -> BranchRound:
+    def next_branch_round(self) -> BranchRound:
         """An empty round that would follow the last one on a branch."""
-        return self._sorter.wave.following()
+        return self._sorter.branch_round.following()
 
     def showing(self, board: str) -> Deck:
         """The same rounds on another of the protocol's boards. Extend only one of the two afterwards."""
@@ -304,8 +307,8 @@ def _name(one: Round, steps: Sequence[WorldStep]) -> str:
     return translated(one.kind if one.is_phase else usual.get(one.opener, one.kind))
 
 
-# -- changes -----------------------------------------------------------------------------------------------------------
-# Compares two boards. This is why a truncated log, a snapshot and a herd need no drawing code of their own.
+# -- what has changed on the board -------------------------------------------------------------------------------------
+# Two boards are compared, so a truncated log, a snapshot and a herd need no drawing code of their own.
 
 
 def with_changes(old: Board, new: Board) -> Board:
@@ -383,8 +386,8 @@ def _is_missed(chip: Chip) -> bool:
     return chip.look in ("hollow", "solid") and not chip.fleeting
 
 
-# -- passing time ------------------------------------------------------------------------------------------------------
-# What a branch says about time: the sentence of an idle round, and the timer that runs out next.
+# -- time on a branch --------------------------------------------------------------------------------------------------
+# The sentence of an idle round, and the timer that runs out next.
 
 MOST_NAMED = 3
 

@@ -1,4 +1,7 @@
-"""What each mark of a picture means. The legends of both renderers and the screen's help all come from here."""
+"""The colours of a picture, and what each of its marks means.
+
+The legends of both renderers and the screen's help all come from here.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +12,22 @@ from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import PENCIL, Chip, Grid, Tree
 
+COLOURS: dict[str, tuple[str, str]] = {  # on a light ground, and on a dark one
+    "ground": ("#fdfcf9", "#14181f"),
+    "faint": ("#b0b8c4", "#586477"),
+    "ink": ("#1d2530", "#e9edf2"),
+    "grey": ("#475160", "#b6c0ce"),
+    "red": ("#c92f2f", "#ff7a70"),
+    "blue": ("#1f62c9", "#6cb2ff"),
+    "green": ("#1b7a45", "#5fd394"),
+    "amber": ("#a84d08", "#f5bd4f"),
+    "teal": ("#08757f", "#4fd0d6"),
+    "violet": ("#7444c4", "#bd9cff"),
+    "pink": ("#a8327f", "#f79ad3"),
+    "olive": ("#5f6b00", "#d3e05a"),
+    "brown": ("#7a5236", "#d9b096"),
+}
+"""The tones of `presentation.picture`, for both renderers."""
 FLAT = {"hollow": "[]", "dashed": "╎╎", "gone": "╎╎", "solid": "▐▌", "plain": "  "}
 """The two ends of a chip that has only one line."""
 
@@ -81,23 +100,3 @@ def explained(frame: Frame) -> list[Mark]:
     own = dict.fromkeys(chip for scene in frame.scenes for chip in scene.board.legend)
     boxes = (Mark(("█" if chip.look == "solid" else " ").join(FLAT[chip.look]), chip.tone, chip.text) for chip in own)
     return [*boxes, *marks().values()]
-
-
-# -- colours -----------------------------------------------------------------------------------------------------------
-# The colours of the tones of `presentation.picture`, for both renderers.
-
-COLOURS: dict[str, tuple[str, str]] = {  # on a light ground, and on a dark one
-    "ground": ("#fdfcf9", "#14181f"),
-    "faint": ("#b0b8c4", "#586477"),
-    "ink": ("#1d2530", "#e9edf2"),
-    "grey": ("#475160", "#b6c0ce"),
-    "red": ("#c92f2f", "#ff7a70"),
-    "blue": ("#1f62c9", "#6cb2ff"),
-    "green": ("#1b7a45", "#5fd394"),
-    "amber": ("#a84d08", "#f5bd4f"),
-    "teal": ("#08757f", "#4fd0d6"),
-    "violet": ("#7444c4", "#bd9cff"),
-    "pink": ("#a8327f", "#f79ad3"),
-    "olive": ("#5f6b00", "#d3e05a"),
-    "brown": ("#7a5236", "#d9b096"),
-}

@@ -11,7 +11,7 @@ Then every node takes the same steps in the same order, and each round ends in a
 4. Late copies of messages that were shown already share one round. If they change nothing, they are not shown.
 5. Narration, a question and a fold end all rounds, so the words are never ahead of the picture or behind it.
 
-From where a branch leaves its story, `waves` makes the rounds.
+From where a branch leaves its story, `branch_rounds` makes the rounds.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ class Sorter:
     def __init__(self, phase: Phase) -> None:
         self.rounds = [Round("start", "fault")]
         self._phase = phase
-        self.wave = BranchRound(phase)
+        self.branch_round = BranchRound(phase)
         self._fold = Fold()
         self._floor = 1  # the first round that may still get steps
         self._since = 0  # steps since all rounds ended
@@ -80,7 +80,7 @@ class Sorter:
 
     def cut(self, fold: Fold | None = None) -> None:
         """End all rounds."""
-        self._floor, self._since, self.wave = len(self.rounds), 0, self.wave.following()
+        self._floor, self._since, self.branch_round = len(self.rounds), 0, self.branch_round.following()
         self._fold = Fold(detail=self._fold.detail) if fold is None else fold
 
     def add(self, number: int, before: World, step: WorldStep) -> None:
@@ -88,7 +88,7 @@ class Sorter:
         if isinstance(step.choice, StartHeartbeats):
             self.cut(self._fold._replace(detail=WAVES))
         if self._fold == ("", WAVES):
-            self._add_to_wave(number, before, step)
+            self._add_on_branch(number, before, step)
             return
         if not self._fold.sentence and (self._since >= LONGEST or self._fold.detail == "steps"):
             self.cut()
@@ -105,13 +105,13 @@ class Sorter:
                 break
             self._sent[envelope.serial] = (place, number)
 
-    def _add_to_wave(self, number: int, before: World, step: WorldStep) -> None:
-        while (part := self.wave.add(before, step)) is None:
+    def _add_on_branch(self, number: int, before: World, step: WorldStep) -> None:
+        while (part := self.branch_round.add(before, step)) is None:
             self.cut()
-        if self.wave.steps == 1:
+        if self.branch_round.steps == 1:
             self.rounds.append(Round(on_branch=True))
-        home = self.rounds[-1]
-        home.kind, home.opener, home.is_phase = self.wave.kind, self.wave.opener, self.wave.is_phase
+        home, growing = self.rounds[-1], self.branch_round
+        home.kind, home.opener, home.is_phase = growing.kind, growing.opener, growing.is_phase
         home.numbers.append(number)
         if part == "shown":
             home.shown.append(number)

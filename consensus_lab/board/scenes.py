@@ -29,7 +29,7 @@ Split = tuple[int, tuple[tuple[Address, ...], ...]]
 FOREMOST = "Agreement AC1 ATOMIC SameLog ALONE ONE Durable Linearizable Validity Learned P2 P2a P2b"
 """An alarm names first what protocols promise their users, and then the steps of the proofs, the last step first."""
 BY_DISKS = ("AC3", "Learned", "Chosen", "P2c")
-"""These look for votes on the disks. After a disk is lost, their claims in words would deny a vote that was cast."""
+"""These look for votes on the disks. After a disk is lost, their sentences would deny a vote that was cast."""
 NEED_DISKS = ("NO-DIRTY-READ",)
 """These cannot be judged after such a loss: the only trace of a commit may be gone."""
 IN_LINE = re.compile(r" Delete\(.*\d{10}")
@@ -117,11 +117,11 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool) -> str:
     violations = [each for each in violations if not (has_lost and each.invariant.name in NEED_DISKS)]
     if not violations:
         return ""
-    claim, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
+    broken, why = translated(violations[0].invariant.sentence), with_articles(translated(violations[0].witness))
     why, names = _in_short(why, world).rstrip(".。"), tr(", ").join(each.invariant.name for each in violations)
     if violations[0].invariant.name in BY_DISKS and has_lost:
         return tr("✗ A disk was lost, which the protocol does not allow for: {why}. [{names}]", why=why, names=names)
-    alarm = tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=claim, why=why, names=names)
+    alarm = tr('✗ Violated: "{claim}", since {why}. [{names}]', claim=broken, why=why, names=names)
     if not on_branch or not _beyond_the_model(world.cast.withstands, past):
         return alarm
     name = violations[0].invariant.name  # a fault that came after the violation is not its cause

@@ -117,7 +117,7 @@ def _text_of(function: Callable[[Any], str | None] | None, argument: Any) -> str
 
 
 # -- the default board -------------------------------------------------------------------------------------------------
-# The board of a protocol that has none of its own: a table of the nodes by their key fields.
+# A protocol that has no board of its own gets a table of the nodes by their key fields.
 
 MOST_FIELDS = 4
 LONGEST = 24
@@ -197,8 +197,8 @@ def _badge(facts: dict[str, str]) -> Chip:
     return Chip()
 
 
-# -- well formed -------------------------------------------------------------------------------------------------------
-# Checks what a protocol's `board` returns, so that a mistake is named here and does not surface in a renderer.
+# -- checking a board --------------------------------------------------------------------------------------------------
+# What a protocol's `board` returns is checked, so that a mistake is named here and does not surface in a renderer.
 
 TONES, LOOKS = get_args(Tone), get_args(Look)
 

@@ -26,9 +26,9 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
-from consensus_lab.sweep.class_list import read_class_list
+from consensus_lab.sweep.class_list import identify, read_class_list
 from consensus_lab.sweep.class_page import class_page
-from consensus_lab.sweep.kinds import BOUNDS, common_row, identify
+from consensus_lab.sweep.kinds import BOUNDS, common_row
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
 from consensus_lab.sweep.submissions import Submissions, passed_over, sorted_out

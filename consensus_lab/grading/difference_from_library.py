@@ -2,7 +2,7 @@
 differently.
 
 The difference is a hint that is made automatically: which rule did what at which step, and what the library does there.
-It may not be a mistake. Only the claims of an exercise decide whether it passes.
+It may not be a mistake. Only the checks of an exercise decide whether it passes.
 """
 
 from __future__ import annotations

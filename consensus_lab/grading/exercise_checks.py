@@ -55,7 +55,7 @@ REPAIRED = replace(CALM, outage=STORMY.outage)
 """Calm conditions in which a node that was crashed is switched on again."""
 
 
-# -- one script ------------------------------------------------------------------------------------------------------
+# -- one script --------------------------------------------------------------------------------------------------------
 
 
 def script(cast: Cast, beats: str, *, seed: int = 1) -> World:
@@ -154,7 +154,7 @@ def _unplayable(error: ScriptError, beats: str, finding: Finding) -> Finding:
     return finding.because(in_its_story(cause, beats.strip().splitlines()[error.line - 1]))
 
 
-# -- what failed -----------------------------------------------------------------------------------------------------
+# -- what failed -------------------------------------------------------------------------------------------------------
 
 
 def _of_violation(violation: Violation, finding: Finding) -> Finding:
@@ -223,7 +223,7 @@ def answer_to(question: Callable[[T], Any], asked: T, finding: Finding) -> str:
     return answer
 
 
-# -- many runs -------------------------------------------------------------------------------------------------------
+# -- many runs ---------------------------------------------------------------------------------------------------------
 
 
 def storm(
@@ -241,7 +241,7 @@ def storm(
     Raises Refuted with the shortest run that fails.
     """
     __tracebackhide__ = True
-    claims, numbers = tuple(eventually), range(1, seeds + 1)
+    goals, numbers = tuple(eventually), range(1, seeds + 1)
     tally.update(seeds=seeds)
 
     def run(seed: int) -> Run:
@@ -249,11 +249,11 @@ def storm(
         return Run(cast, Seeded(seed, conditions), how)
 
     with suppress(NeedsSimulator):
-        found = failing_seed(cast, conditions, claims, numbers, PATIENCE, steps)
+        found = failing_seed(cast, conditions, goals, numbers, PATIENCE, steps)
         if found is not None:
-            run(found.seed).refuted_again(found, claims).refute(replace(cast, eventually=claims))
+            run(found.seed).refuted_again(found, goals).refute(replace(cast, eventually=goals))
         return
-    _report(map(run, numbers), claims, steps)
+    _report(map(run, numbers), goals, steps)
 
 
 def crash_at_every_point(cast: Cast, *, seed: int = 1, eventually: Iterable[Invariant] = ()) -> None:
@@ -262,17 +262,17 @@ def crash_at_every_point(cast: Cast, *, seed: int = 1, eventually: Iterable[Inva
     Raises Refuted with the shortest run that fails.
     """
     __tracebackhide__ = True
-    picker, claims = Seeded(seed, REPAIRED), tuple(eventually)
+    picker, goals = Seeded(seed, REPAIRED), tuple(eventually)
     calm = Run(cast, picker, tr("Seed {seed}, with no fault at all:", seed=seed))
     with suppress(NeedsSimulator):
-        found = failing_crash(cast, REPAIRED, claims, seed, PATIENCE, MOST_STEPS)
+        found = failing_crash(cast, REPAIRED, goals, seed, PATIENCE, MOST_STEPS)
         if found is not None:
             crash = found.crash
             run = calm if crash is None else calm.followed_by(found.picks[crash.after].choice, crash.after)
-            run.refuted_again(found, claims).refute(replace(cast, eventually=claims))
+            run.refuted_again(found, goals).refute(replace(cast, eventually=goals))
         return
-    _report([calm], claims)
-    _report(calm.crashed(), claims)
+    _report([calm], goals)
+    _report(calm.crashed(), goals)
 
 
 @dataclass(frozen=True)
@@ -297,7 +297,7 @@ class Run:
         yield from steps_of(world, self.picker, steps=MOST_STEPS, until=lambda world: world.now > end)
 
     def refuted_by(self, eventually: Sequence[Invariant], within: int = MOST_STEPS) -> Finding | None:
-        """The first claim that does not hold: an invariant after any step, or one of `eventually` at the end.
+        """The first failure: of an invariant after any step, or of a goal in `eventually` at the end.
 
         Also None if it takes `within` steps or more, because a shorter run is already known.
         """
@@ -394,12 +394,10 @@ def _report(runs: Iterable[Run], eventually: Sequence[Invariant], steps: int = M
         shortest.refute(replace(shortest.cast, eventually=tuple(eventually)))
 
 
-# -- fast runs ---------------------------------------------------------------------------------------------------------
-# Finds a run that fails on the fuzzer's engine, which plays several times as many runs a second as a `World`.
-#
-# Its result is a list of choices. `exercise_checks` repeats them in a `World` and reports what it sees there, so such a
-# failure is told in the same way as that of a script. The simulator must play the runs itself if this engine cannot
-# judge them:
+# -- many runs on the fuzzer's engine ----------------------------------------------------------------------------------
+# It plays several times as many runs a second as a `World`, and returns a run that fails as a list of choices.
+# `Run.refuted_again` repeats them in a `World` and reports what it sees there, so such a failure is told in the same
+# way as that of a script. The simulator must play the runs itself if this engine cannot judge them:
 #
 # - the coverage of the runs is measured;
 # - a student's class holds something that cannot be compared by value, such as an open file;
@@ -468,7 +466,7 @@ def _searching(cast: Cast) -> Iterator[None]:
 def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRun:
     """The same failure without the choices that it does not need.
 
-    A run that fails a claim about its end stays as it is: without some choices it may not have ended.
+    A run that misses a goal stays as it is: without some choices it may not have ended.
     """
     player, error = Player(cast, conditions.clocks), failed.error
     if isinstance(error, RuleRaised) and not failed.is_endless:

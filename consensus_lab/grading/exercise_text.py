@@ -1,4 +1,7 @@
-"""The classes of an exercise file as text, also while the file does not run: find one, or put it back as it was."""
+"""The classes of an exercise file as text, also while the file does not run: find one, or put it back as it was.
+
+The other modules of the grader use its `parse`, too, because that is safe in several threads.
+"""
 
 from __future__ import annotations
 
@@ -115,9 +118,7 @@ def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:
     return None
 
 
-# -- parsing -----------------------------------------------------------------------------------------------------------
-# Parses Python in one thread at a time.
-#
+# -- parsing in one thread at a time -----------------------------------------------------------------------------------
 # `lesson check` grades in several threads. CPython 3.11 has one counter for the depth of all syntax trees that are
 # being built. If the garbage collector lets another thread run and parse meanwhile, `ast.parse` raises SystemError.
 

@@ -1,4 +1,8 @@
-"""Plays the case that an exercise has failed once more, without the search that found it: ``grade --again``."""
+"""Stores the case that an exercise has failed, so that ``grade --again`` can play it without a search.
+
+The case is played in this process, where a terminal or an editor's debugger can reach it. Only a test that leaves no
+case needs pytest, which is slow to start, so pytest and the judges are imported where they are used.
+"""
 
 from __future__ import annotations
 
@@ -41,8 +45,64 @@ from consensus_lab.sim.trace_files import filing, write_whole
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.trial import Picked
 
-# -- cases -------------------------------------------------------------------------------------------------------------
-# The kinds of cases. Each is a function that plays the student's code once, and says what happened.
+PATIENCE = 10.0  # seconds of processor time for one case
+
+
+def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> Played:
+    """The exercise is graded first if no case is stored. Raises BadInput if the file does not load."""
+    path = book.traces / f"{exercise}.case"
+    if (found := stored(path, book.exercise)) is None:
+        wrong = [each for each in grade(book, only=exercise, briefly=True).results if each.status != "pass"]
+        if (found := stored(path, book.exercise)) is None:
+            passed = Verdict(ExitCode.SUCCESS, tr("There is no failure to show."))
+            return Played(Verdict(ExitCode.FAILED, wrong[0].message) if wrong else passed, {})
+    if book.lesson.modules:
+        import_from_source(str(modules_for(book)))
+    with rule_limit(in_all=PATIENCE):
+        files = [*files_of(book.exercise), *companions(book.lesson, book.exercise).values()]
+    own = {os.path.realpath(file) for file in files if file.name not in book.lesson.modules}
+    if debug:
+        print(found.message.partition("\n")[0], end="\n\n")
+    end = int(look.rpartition(" ")[2]) if not found.raised and (look := command_in(found.message)) else None
+    copies = [_case(book, found) for _ in range(1 + debug)]  # a rule may change the values that it is given
+    is_own = cache(lambda file: os.path.realpath(file) in own)
+    try:
+        with rule_limit(in_all=PATIENCE):
+            return debugged(lambda: copies.pop()(), is_own if debug else None, step, end, lambda run: run.waiting)
+    except (Refuted, CannotStart) as error:
+        return Played(still_fails(str(error)), {})
+
+
+def _case(book: Workbook, found: Stored) -> Case:
+    with suppress(Exception):  # there is none, or it names something that the file no longer has
+        case: Case = pickle.loads(found.case)
+        if all(found.classes.get(name, kind) == kind for name, kind in classes_in(book.exercise).items()):
+            return case
+    return partial(_whole_test, book, found.test)
+
+
+def _whole_test(book: Workbook, test: str) -> Played:
+    """For a test that judges by itself, as one that counts messages or starts real servers."""
+    import pytest
+
+    verdicts = [Verdict(ExitCode.INCONCLUSIVE, tr("There is no failure to show."))]
+
+    class Listener:
+        def pytest_runtest_logreport(self, report: Any) -> None:
+            if report.failed or (report.passed and report.when == "call"):
+                verdicts.append(still_fails(report.headline) if report.failed else no_longer_fails())
+
+    os.environ.update(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", PYTEST_ADDOPTS="")
+    words = ["-s", "--noconftest", "-c", os.devnull, f"--rootdir={book.lesson.folder}", "--import-mode=importlib"]
+    words += [f"-p{name}" for name in (PLUGIN, "no:terminal", "no:cacheprovider", "no:faulthandler")]
+    words += [f"--lab-exercise={book.exercise}", f"--lab-traces={book.traces}", f"{book.lesson.folder}{os.sep}{test}"]
+    with Printed(lambda: 0) as printed:
+        pytest.main(words, [Listener()])
+    return Played(verdicts[-1], printed.text)
+
+
+# -- the kinds of cases ------------------------------------------------------------------------------------------------
+# Each is a function that plays the student's code once, and says what happened.
 
 
 class Played(NamedTuple):
@@ -74,7 +134,7 @@ def case_of(failure: Refuted, trace: str) -> Case | None:
 
 
 def recorded_run(cast: Cast, trace: str) -> Played:
-    """The cast is that of the test, which may claim more than the one that the trace names."""
+    """The cast is that of the test, which may have more invariants than the one that the trace names."""
     record = read(trace)
     run = rerun(record, cast)
     return Played(verdict_on(run), run.printed, run.trace[: len(record.lines)], waiting=who_waits(run))
@@ -137,9 +197,7 @@ def rule_case(kind: type, rule: str, promise: Callable[..., object], drawn: list
     return Played(verdict, printed.text, sentences=sentences, numbers=numbers)
 
 
-# -- stored ------------------------------------------------------------------------------------------------------------
-# The file in which the grader leaves the failing case of an exercise.
-#
+# -- the file of a case ------------------------------------------------------------------------------------------------
 # A case consists of closures and generated values, so cloudpickle writes it. The student's classes are written as
 # names, and mean the code as it is when the case is read. Reading runs code, like loading the exercise beside it, so
 # only ``grade --again`` reads a case, and only one that this installation has written for this very file.
@@ -213,62 +271,3 @@ def _named(file: str, name: str) -> Any:
 def _cast(header: Header, kept: dict[str, Any]) -> Cast:
     """The processes are made anew, because their class may have other fields by now."""
     return Cast(processes=make_cast(header.protocol, header.cast).processes, **kept)
-
-
-# -- playing it in this process ----------------------------------------------------------------------------------------
-# Plays a stored case in this process, where a terminal or an editor's debugger can reach it.
-
-PATIENCE = 10.0  # seconds of processor time for one case
-
-
-def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> Played:
-    """The exercise is graded first if no case is stored. Raises BadInput if the file does not load."""
-    path = book.traces / f"{exercise}.case"
-    if (found := stored(path, book.exercise)) is None:
-        wrong = [each for each in grade(book, only=exercise, briefly=True).results if each.status != "pass"]
-        if (found := stored(path, book.exercise)) is None:
-            passed = Verdict(ExitCode.SUCCESS, tr("There is no failure to show."))
-            return Played(Verdict(ExitCode.FAILED, wrong[0].message) if wrong else passed, {})
-    if book.lesson.modules:
-        import_from_source(str(modules_for(book)))
-    with rule_limit(in_all=PATIENCE):
-        files = [*files_of(book.exercise), *companions(book.lesson, book.exercise).values()]
-    own = {os.path.realpath(file) for file in files if file.name not in book.lesson.modules}
-    if debug:
-        print(found.message.partition("\n")[0], end="\n\n")
-    end = int(look.rpartition(" ")[2]) if not found.raised and (look := command_in(found.message)) else None
-    copies = [_case(book, found) for _ in range(1 + debug)]  # a rule may change the values that it is given
-    is_own = cache(lambda file: os.path.realpath(file) in own)
-    try:
-        with rule_limit(in_all=PATIENCE):
-            return debugged(lambda: copies.pop()(), is_own if debug else None, step, end, lambda run: run.waiting)
-    except (Refuted, CannotStart) as error:
-        return Played(still_fails(str(error)), {})
-
-
-def _case(book: Workbook, found: Stored) -> Case:
-    with suppress(Exception):  # there is none, or it names something that the file no longer has
-        case: Case = pickle.loads(found.case)
-        if all(found.classes.get(name, kind) == kind for name, kind in classes_in(book.exercise).items()):
-            return case
-    return partial(_whole_test, book, found.test)
-
-
-def _whole_test(book: Workbook, test: str) -> Played:
-    """For a test that judges by itself, as one that counts messages or starts real servers."""
-    import pytest
-
-    verdicts = [Verdict(ExitCode.INCONCLUSIVE, tr("There is no failure to show."))]
-
-    class Listener:
-        def pytest_runtest_logreport(self, report: Any) -> None:
-            if report.failed or (report.passed and report.when == "call"):
-                verdicts.append(still_fails(report.headline) if report.failed else no_longer_fails())
-
-    os.environ.update(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", PYTEST_ADDOPTS="")
-    words = ["-s", "--noconftest", "-c", os.devnull, f"--rootdir={book.lesson.folder}", "--import-mode=importlib"]
-    words += [f"-p{name}" for name in (PLUGIN, "no:terminal", "no:cacheprovider", "no:faulthandler")]
-    words += [f"--lab-exercise={book.exercise}", f"--lab-traces={book.traces}", f"{book.lesson.folder}{os.sep}{test}"]
-    with Printed(lambda: 0) as printed:
-        pytest.main(words, [Listener()])
-    return Played(verdicts[-1], printed.text)

@@ -1,6 +1,7 @@
-"""The message of a test when a student's rule fails. The first line names the rule, the step and the reason. Then
-follow the last steps, what the rule printed, the first difference from the library, and the command that opens the
-screen at that difference.
+"""The message of a test when a student's rule fails, and which failure a student reads first.
+
+The first line of a message names the rule, the step and the reason. Then follow the last steps, what the rule printed,
+the first difference from the library, and the command that opens the screen at that difference.
 """
 
 from __future__ import annotations
@@ -25,7 +26,6 @@ from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Picker
-from consensus_lab.sim.printing import Printed
 from consensus_lab.sim.trace_files import command, keep, not_kept
 
 SHOWN, WIDTH = 12, 110
@@ -203,16 +203,26 @@ def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:
         yield shortened(line)
 
 
+def printed_lines(printed: Mapping[int, str], most: int = 20) -> Iterator[str]:
+    """The last lines, each with the number of its step. The others are counted."""
+    lines = [f"{step or '':>4}  {line}" for step, text in printed.items() for line in text.splitlines()]
+    if lines:
+        yield tr("It printed:")
+    if len(lines) > most:
+        how = tr("Print less to see them.") if in_browser() else tr("With --again, grade shows them all.")
+        yield f"     {tr('... {count} lines before ...', count=len(lines) - most)} {how}"
+    yield from lines[-most:]
+
+
 def shortened(line: str) -> str:
     """The beginning of a line, if it is too long: the trace has the rest."""
     return line if len(line) <= WIDTH else f"{line[: WIDTH - 1]}…"
 
 
-# -- first failure -----------------------------------------------------------------------------------------------------
-# Makes the first failure that a student reads say why the rule is wrong.
-#
-# A promise fails with the smallest case and a reason, so it is read before any story of the same exercise. A story's
-# `expect` only knows a claim about some field. Its reason is the title of its test, and the comment on its line.
+# -- the first failure -------------------------------------------------------------------------------------------------
+# It must say why the rule is wrong. A promise fails with the smallest case and a reason, so it is read before any story
+# of the same exercise. A story's `expect` only knows a claim about some field. Its reason is the title of its test, and
+# the comment on its line.
 
 JUDGES = frozenset({"keeps", "withstands"})
 
@@ -248,20 +258,3 @@ def in_its_story(error: BaseException | None, line: str) -> str:
         story=story,
         claim=f"{error.claim} ({translated(comment)})" if comment else error.claim,
     )
-
-
-# -- printing ----------------------------------------------------------------------------------------------------------
-# What a student's rules have printed, as a part of a report.
-
-__all__ = ["Printed", "printed_lines"]
-
-
-def printed_lines(printed: Mapping[int, str], most: int = 20) -> Iterator[str]:
-    """The last lines, each with the number of its step. The others are counted."""
-    lines = [f"{step or '':>4}  {line}" for step, text in printed.items() for line in text.splitlines()]
-    if lines:
-        yield tr("It printed:")
-    if len(lines) > most:
-        how = tr("Print less to see them.") if in_browser() else tr("With --again, grade shows them all.")
-        yield f"     {tr('... {count} lines before ...', count=len(lines) - most)} {how}"
-    yield from lines[-most:]

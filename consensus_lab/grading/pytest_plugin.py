@@ -1,7 +1,8 @@
 """The pytest plugin of the lessons: points, the student's classes, limits, and a log for the grader.
 
 A lesson's conftest.py loads it for plain `pytest`, and `consensus-lab grade` with ``-p``. It is no entry point, so that
-no other pytest run ever meets it. `grading.grade` makes the report from the log; for plain pytest, see `same_marks`.
+no other pytest run ever meets it. `grading.grade` makes the report from the log, and `grading.runner.plain_pytest`
+gives plain pytest the same verdict. The plugin also keeps the failing case of each exercise for ``grade --again``.
 """
 
 from __future__ import annotations
@@ -64,7 +65,7 @@ LONGEST_ON_WINDOWS = 70  # characters of a trace's name: a whole path may have o
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 
 
-# -- what a test is given --------------------------------------------------------------------------------------------
+# -- what a test is given ----------------------------------------------------------------------------------------------
 
 
 @pytest.fixture
@@ -103,7 +104,112 @@ def trace_name(item: pytest.Item) -> str:
     return f"{name[: LONGEST_ON_WINDOWS - 9]}-{zlib.crc32(name.encode()):08x}" if is_too_long else name
 
 
-# -- what pytest asks ------------------------------------------------------------------------------------------------
+# -- the student's file ------------------------------------------------------------------------------------------------
+# It is loaded within a time limit, and a test gets its classes as attributes.
+
+LOADING = 2.0  # seconds of processor time to import the file: fewer than process_limits.SPAN
+NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
+NO_FILE = (
+    "This stage needs your file of the lesson {lesson}. Keep that lesson's folder beside this one, or put a copy of "
+    "its exercise.py into this folder, as {name}."
+)
+NO_WORK = 'This stage needs your file of the lesson {lesson}. Write it on the page of that lesson, or "Open" it there.'
+
+
+class NoClass(AssertionError):
+    """A test asks for a class that the file does not have."""
+
+    def __init__(self, path: Path, kind: str, advice: str = "") -> None:
+        super().__init__(tr(NO_CLASS, file=path.name, kind=kind) + advice)
+        self.kind = kind
+
+
+class NoRule(AssertionError):
+    """The class of an exercise lacks the method that the student is to write."""
+
+
+class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
+    """The file raises an error when it is run."""
+
+
+@dataclass(frozen=True)
+class Submission:
+    """The exercise.py being tested: its classes and functions by name, as attributes."""
+
+    path: Path
+    module: Any
+    on_load: Callable[[ModuleType], None] = lambda module: None  # is given each file of another lesson
+    orders: Orders = field(default_factory=Orders)
+
+    def __getattr__(self, name: str) -> Any:
+        found = getattr(self.module, name, None)
+        if isinstance(found, type | FunctionType):
+            return found
+        raise NoClass(self.path, name, self._how_to_reset(name))
+
+    def require_rules(self, exercise: str) -> None:
+        """Fail if the class only inherits a rule, because then the library's rule would pass the tests in its place.
+
+        The class is asked, and not its text, so a rule may come from a mixin or an assignment of the student's.
+        """
+        __tracebackhide__ = True
+        kind, rules = getattr(self.module, exercise, None), self.orders.rules.get(exercise, [])
+        if not isinstance(kind, type) or exercise not in self.orders.bases:
+            return  # a test notices by itself that there is nothing to call
+        base = self.orders.bases[exercise].partition(":")[2]
+        written = takewhile(lambda each: each.__name__ != base or each.__module__ == self.module.__name__, kind.__mro__)
+        own = {name for each in written for name in vars(each)}
+        for rule in rules:
+            if rule not in own:
+                raise NoRule(missing_rule(kind, rule, sorted(own.difference(rules))))
+
+    def _how_to_reset(self, name: str) -> str:
+        """The command has a line of its own, so that a narrow terminal does not break it."""
+        if in_browser():
+            return " " + tr('"Reset" in the menu puts it back')
+        if not self.orders.rules.get(name):
+            return ""  # a project can only be reset as a whole
+        command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {list(self.orders.rules).index(name) + 1}"
+        return f"\n  {tr('This command puts it back:')}\n  {command}"
+
+    def of_lesson(self, lesson: str) -> Submission:
+        """The student's file of another lesson, which a project names in ``USES``."""
+        path = used_file(self.path, lesson)
+        if path is None and in_browser():
+            raise NotWritten(tr(NO_WORK, lesson=lesson))
+        if path is None:
+            raise NotWritten(tr(NO_FILE, lesson=lesson, name=handed_in_as(lesson)))
+        self.on_load(module := load(path))
+        return Submission(path, module, self.on_load)
+
+
+def orders_of(path: Path) -> Orders:
+    """What the lesson of this file asks for, when plain pytest runs without a grader to say so."""
+    try:
+        return orders_for(lesson_of(path))
+    except BadInput:
+        return Orders()
+
+
+def load(path: Path) -> ModuleType:
+    """Run the file. If that fails, the test fails with a sentence."""
+    if error := why_it_does_not_load(path):
+        raise Unloadable(str(error), pytrace=False) from error
+    return load_module(path)
+
+
+@cache
+def why_it_does_not_load(path: Path) -> BadInput | None:
+    """The problem with the file, if any. It is computed only once, because it may take LOADING seconds."""
+    try:
+        with time_limit(LOADING):
+            load_module(path)
+    except BadInput as error:
+        return error
+    return None
+
+
+# -- what pytest asks --------------------------------------------------------------------------------------------------
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -383,14 +489,13 @@ def first_line(documented: object) -> str:
 
 
 def headline(excinfo: pytest.ExceptionInfo[BaseException]) -> str:
-    """A failed claim in its own words; anything else with its kind."""
+    """A failed check in its own words; anything else with its kind."""
     if isinstance(excinfo.value, AssertionError | pytest.fail.Exception):
         return str(excinfo.value)
     return f"{excinfo.typename}: {excinfo.value}"
 
 
-# -- the failing case --------------------------------------------------------------------------------------------------
-# The part of the grader's pytest plugin that prepares ``grade --again``, and points to it.
+# -- what grade --again needs ------------------------------------------------------------------------------------------
 
 SKIPPED = (
     "Grading skips the breakpoint in {file}, line {line}. To stop there, add --again to grade, or press d in learn."
@@ -428,108 +533,3 @@ class Cases:
         if rank > self._ranks.get(name, 0):
             self._ranks[name], path = rank, Path(option.lab_traces, f"{name}.case")
             store(path, Path(option.lab_exercise), item.nodeid, item.module, call.excinfo.value)
-
-
-# -- submission --------------------------------------------------------------------------------------------------------
-# The student's file as a test is given it: loaded within a time limit, with its classes as attributes.
-
-LOADING = 2.0  # seconds of processor time to import the file: fewer than process_limits.SPAN
-NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
-NO_FILE = (
-    "This stage needs your file of the lesson {lesson}. Keep that lesson's folder beside this one, or put a copy of "
-    "its exercise.py into this folder, as {name}."
-)
-NO_WORK = 'This stage needs your file of the lesson {lesson}. Write it on the page of that lesson, or "Open" it there.'
-
-
-class NoClass(AssertionError):
-    """A test asks for a class that the file does not have."""
-
-    def __init__(self, path: Path, kind: str, advice: str = "") -> None:
-        super().__init__(tr(NO_CLASS, file=path.name, kind=kind) + advice)
-        self.kind = kind
-
-
-class NoRule(AssertionError):
-    """The class of an exercise lacks the method that the student is to write."""
-
-
-class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
-    """The file raises an error when it is run."""
-
-
-@dataclass(frozen=True)
-class Submission:
-    """The exercise.py being tested: its classes and functions by name, as attributes."""
-
-    path: Path
-    module: Any
-    on_load: Callable[[ModuleType], None] = lambda module: None  # is given each file of another lesson
-    orders: Orders = field(default_factory=Orders)
-
-    def __getattr__(self, name: str) -> Any:
-        found = getattr(self.module, name, None)
-        if isinstance(found, type | FunctionType):
-            return found
-        raise NoClass(self.path, name, self._how_to_reset(name))
-
-    def require_rules(self, exercise: str) -> None:
-        """Fail if the class only inherits a rule, because then the library's rule would pass the tests in its place.
-
-        The class is asked, and not its text, so a rule may come from a mixin or an assignment of the student's.
-        """
-        __tracebackhide__ = True
-        kind, rules = getattr(self.module, exercise, None), self.orders.rules.get(exercise, [])
-        if not isinstance(kind, type) or exercise not in self.orders.bases:
-            return  # a test notices by itself that there is nothing to call
-        base = self.orders.bases[exercise].partition(":")[2]
-        written = takewhile(lambda each: each.__name__ != base or each.__module__ == self.module.__name__, kind.__mro__)
-        own = {name for each in written for name in vars(each)}
-        for rule in rules:
-            if rule not in own:
-                raise NoRule(missing_rule(kind, rule, sorted(own.difference(rules))))
-
-    def _how_to_reset(self, name: str) -> str:
-        """The command has a line of its own, so that a narrow terminal does not break it."""
-        if in_browser():
-            return " " + tr('"Reset" in the menu puts it back')
-        if not self.orders.rules.get(name):
-            return ""  # a project can only be reset as a whole
-        command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {list(self.orders.rules).index(name) + 1}"
-        return f"\n  {tr('This command puts it back:')}\n  {command}"
-
-    def of_lesson(self, lesson: str) -> Submission:
-        """The student's file of another lesson, which a project names in ``USES``."""
-        path = used_file(self.path, lesson)
-        if path is None and in_browser():
-            raise NotWritten(tr(NO_WORK, lesson=lesson))
-        if path is None:
-            raise NotWritten(tr(NO_FILE, lesson=lesson, name=handed_in_as(lesson)))
-        self.on_load(module := load(path))
-        return Submission(path, module, self.on_load)
-
-
-def orders_of(path: Path) -> Orders:
-    """What the lesson of this file asks for, when plain pytest runs without a grader to say so."""
-    try:
-        return orders_for(lesson_of(path))
-    except BadInput:
-        return Orders()
-
-
-def load(path: Path) -> ModuleType:
-    """Run the file. If that fails, the test fails with a sentence."""
-    if error := why_it_does_not_load(path):
-        raise Unloadable(str(error), pytrace=False) from error
-    return load_module(path)
-
-
-@cache
-def why_it_does_not_load(path: Path) -> BadInput | None:
-    """The problem with the file, if any. It is computed only once, because it may take LOADING seconds."""
-    try:
-        with time_limit(LOADING):
-            load_module(path)
-    except BadInput as error:
-        return error
-    return None

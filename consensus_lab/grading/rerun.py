@@ -1,4 +1,7 @@
-"""Judges whether a run that once failed still fails with the code as it is now."""
+"""Judges whether a run that once failed still fails with the code as it is now.
+
+`replay` needs only this, and `failing_case` builds ``grade --again`` on it.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,7 @@ def verdict_on(run: Replayed) -> Verdict:
         verdict = Verdict(ExitCode.INCONCLUSIVE, tr(gone, step=len(run.trace) + 1))
     elif progress := _awaited(run):
         verdict = _progress(run, progress)
-    elif failed.claim in (RAISED, *(claim.name for claim in cast.invariants)):
+    elif failed.claim in (RAISED, *(invariant.name for invariant in cast.invariants)):
         verdict = no_longer_fails()
     else:
         unknown = tr("This run failed a check that a trace does not hold. Repeat the command that found it.")
@@ -55,7 +58,7 @@ def verdict_on(run: Replayed) -> Verdict:
 
 def who_waits(run: Replayed) -> str:
     """The node that a stall names first; later ones may be those that it lags behind. Empty if nothing stalls."""
-    lacking = _lacking(run, claim) if (claim := _awaited(run)) else None
+    lacking = _lacking(run, goal) if (goal := _awaited(run)) else None
     words = re.findall(r"[\w-]+", lacking.witness, re.ASCII) if lacking else []
     return next((word for word in words if word in run.start.cast.addresses), "")
 
@@ -75,12 +78,12 @@ def _difference(run: Replayed) -> list[str]:
     ]
 
 
-def _progress(run: Replayed, claim: Invariant) -> Verdict:
+def _progress(run: Replayed, goal: Invariant) -> Verdict:
     """The recorded steps never deliver what new code sends. So a run that has changed is continued fairly."""
     from consensus_lab.check.fuzz.shortening import MOST_EVENTS, Player, StallShortener
     from consensus_lab.scenarios.debugging import unnoticed
 
-    lacking = _lacking(run, claim)
+    lacking = _lacking(run, goal)
     if lacking and (run.changed or run.diverged):
         with unnoticed():
             player = Player(run.start.cast)
@@ -98,10 +101,10 @@ def _progress(run: Replayed, claim: Invariant) -> Verdict:
     return still_fails(lacking.in_words) if lacking else no_longer_fails()
 
 
-def _lacking(run: Replayed, claim: Invariant) -> Violation | None:
+def _lacking(run: Replayed, goal: Invariant) -> Violation | None:
     end, service = run.trace[-1].world if run.trace else run.start, run.start.cast.service
-    if claim is not ANSWERED or service is None:
-        return claim.refute(end)
+    if goal is not ANSWERED or service is None:
+        return goal.refute(end)
     asked = [(step.choice.to, step.choice.request) for step in run.trace if isinstance(step.choice, Submit)]
     waiting = service.waiting(end, asked)
     return stall(waiting, service) if waiting else None

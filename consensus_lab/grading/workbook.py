@@ -357,12 +357,11 @@ def _is_of(lesson: Lesson, exercise: Path) -> bool:
         return False
 
 
-# -- progress ----------------------------------------------------------------------------------------------------------
-# A student's progress: the exercises that have passed, and the hints that were shown. It is in state.json beside the
-# exercise.
+# -- a student's progress ----------------------------------------------------------------------------------------------
+# The exercises that have passed, and the hints that were shown, are in state.json beside the exercise.
 #
-# A file that was written by a newer version is left as it is. So is one that cannot be replaced. Of a damaged file,
-# the facts that are sound still count, and a copy is kept when it is replaced.
+# A file that was written by a newer version is left as it is. So is one that cannot be replaced. Of a damaged file, the
+# facts that are sound still count, and a copy is kept when it is replaced.
 
 VERSION = 1
 

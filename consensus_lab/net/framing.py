@@ -1,4 +1,4 @@
-"""Frames: four bytes with the length, and then the content.
+"""What goes over a connection: a hello, and frames, each with four bytes for its length and then the content.
 
 The length is checked before the content is stored, so a peer cannot make a node hold more than one frame for it.
 """
@@ -60,8 +60,8 @@ class Frames:
             del buffer[:start]
 
 
-# -- hello -------------------------------------------------------------------------------------------------------------
-# The first message on a connection, in both directions: sender, receiver, protocol and version.
+# -- the hello ---------------------------------------------------------------------------------------------------------
+# It is the first message in both directions, and names sender, receiver, protocol and version.
 
 FORMAT = "consensus-lab net 2"
 PLAIN = Codec({})

@@ -194,8 +194,8 @@ def recorded(data: bytes, codec: Codec) -> tuple[Any, ...]:
     return tuple(record for _, content in scan(data).batches for record in codec.decode(content))
 
 
-# -- the format --------------------------------------------------------------------------------------------------------
-# The format of a journal file: a first line with the version, then batches with length and checksum.
+# -- the format of the file --------------------------------------------------------------------------------------------
+# A first line with the version, then batches with length and checksum.
 #
 #     consensus-lab journal 2\n | mark (4) | length (4) | CRC32 (4) | content | mark | length | CRC32 | content | ...
 #

@@ -22,69 +22,8 @@ from consensus_lab.net.events import Connected, ConnectionRejected, Lost, Report
 from consensus_lab.net.framing import LONGEST, LONGEST_HELLO, Frames, Hello, fitting, framed, framed_lines
 from consensus_lab.net.ports import HOST
 
-# -- link --------------------------------------------------------------------------------------------------------------
-# The messages that wait for one peer, over several connections.
-#
-# A BAG link may keep a message for the next connection. A FIFO link loses its messages with the connection, and sends
-# nothing more until the process knows of the loss. Otherwise the peer could receive later messages without the lost
-# ones.
-
 MOST_WAITING = 64 * 1024 * 1024
 """The most bytes that wait for one peer, and again in its socket. A slower peer is disconnected to save memory."""
-
-
-class Link:
-    """The link to one peer."""
-
-    def __init__(self, peer: Address, kind: Links, most_waiting: int = MOST_WAITING) -> None:
-        self.peer = peer
-        self.kind = kind
-        self.connection: Connection | None = None
-        self.untold = 0  # lost connections that the process does not know of yet
-        self._most = most_waiting
-        self._life = ""  # of the peer, at its last connection
-        self._outbox: list[bytes] = []
-        self._size = 0
-
-    def put(self, line: bytes) -> bool:
-        """Add a message for the peer. Returns False if too many bytes wait."""
-        if not self.untold:  # else the message is lost, too
-            self._outbox.append(line)
-            self._size += len(line)
-        return self._size <= self._most
-
-    def flush(self) -> bool:
-        """Send all waiting messages in one frame. Returns False if the peer is too slow."""
-        if self._outbox and self.connection is not None:
-            self.connection.transport.write(framed_lines(self._outbox))
-            self.clear()
-            return self.connection.transport.get_write_buffer_size() <= self._most
-        return True
-
-    def adopt(self, connection: Connection, life: str) -> None:
-        """Use this connection. A FIFO link first forgets the messages for a peer that has restarted."""
-        if self.kind is Links.FIFO and self._life not in ("", life):
-            self.clear()
-        self.connection = connection
-        self._life = life
-        self.flush()
-
-    def drop(self) -> None:
-        """The connection is lost, with the messages on their way."""
-        if self.connection is not None:
-            self.connection.transport.abort()
-            self.connection = None
-        if self.kind is Links.FIFO:
-            self.clear()
-            self.untold += 1
-
-    def clear(self) -> None:
-        self._outbox.clear()
-        self._size = 0
-
-
-# -- tcp bus -----------------------------------------------------------------------------------------------------------
-
 FIRST_RETRY, LAST_RETRY = 0.02, 0.5  # seconds between two attempts to connect; doubled each time, with some randomness
 OWN = frozenset({Start, Recovered, Disconnected})  # messages that only a node's own host may send
 LEAVE_WITHIN = 2.0  # seconds for the last messages when a node stops
@@ -273,11 +212,64 @@ class TcpBus:
                 self._receiver.disconnected(link.peer)
 
 
-Network = TcpNetwork  # the name in version 0.1.0
+# -- the messages that wait for one peer -------------------------------------------------------------------------------
+# A link lasts over several connections. A BAG link may keep a message for the next connection. A FIFO link loses its
+# messages with the connection, and sends nothing more until the process knows of the loss. Otherwise the peer could
+# receive later messages without the lost ones.
 
 
-# -- connection --------------------------------------------------------------------------------------------------------
-# One TCP connection: first a hello in each direction, then frames with messages, one on each line.
+class Link:
+    """The link to one peer."""
+
+    def __init__(self, peer: Address, kind: Links, most_waiting: int = MOST_WAITING) -> None:
+        self.peer = peer
+        self.kind = kind
+        self.connection: Connection | None = None
+        self.untold = 0  # lost connections that the process does not know of yet
+        self._most = most_waiting
+        self._life = ""  # of the peer, at its last connection
+        self._outbox: list[bytes] = []
+        self._size = 0
+
+    def put(self, line: bytes) -> bool:
+        """Add a message for the peer. Returns False if too many bytes wait."""
+        if not self.untold:  # else the message is lost, too
+            self._outbox.append(line)
+            self._size += len(line)
+        return self._size <= self._most
+
+    def flush(self) -> bool:
+        """Send all waiting messages in one frame. Returns False if the peer is too slow."""
+        if self._outbox and self.connection is not None:
+            self.connection.transport.write(framed_lines(self._outbox))
+            self.clear()
+            return self.connection.transport.get_write_buffer_size() <= self._most
+        return True
+
+    def adopt(self, connection: Connection, life: str) -> None:
+        """Use this connection. A FIFO link first forgets the messages for a peer that has restarted."""
+        if self.kind is Links.FIFO and self._life not in ("", life):
+            self.clear()
+        self.connection = connection
+        self._life = life
+        self.flush()
+
+    def drop(self) -> None:
+        """The connection is lost, with the messages on their way."""
+        if self.connection is not None:
+            self.connection.transport.abort()
+            self.connection = None
+        if self.kind is Links.FIFO:
+            self.clear()
+            self.untold += 1
+
+    def clear(self) -> None:
+        self._outbox.clear()
+        self._size = 0
+
+
+# -- one connection ----------------------------------------------------------------------------------------------------
+# First comes a hello in each direction, then frames with messages, one on each line.
 
 HELLO_WITHIN = 5.0  # seconds
 

@@ -2,6 +2,9 @@
 
 It starts the processes, submits requests, reads their reports, kills and restarts them. At its end no process and no
 file is left. It never sleeps: it waits for reports.
+
+`Cluster` has a `Role` for each process, `Outcomes` for the decisions and a `RetryingClient` for the requests. Once it
+has stopped, the invariants judge its `Aftermath`.
 """
 
 from __future__ import annotations
@@ -288,8 +291,8 @@ def calm_decisions(cast: Cast, seed: int = 0) -> Mapping[Address, Counter[type]]
     return expected
 
 
-# -- role --------------------------------------------------------------------------------------------------------------
-# The operating-system process of one node: starts it, reads its output, and stops or kills it by its process id.
+# -- the process of one node -------------------------------------------------------------------------------------------
+# A role starts it, reads its output, and stops or kills it by its process id.
 
 LEAVE_WITHIN = 10.0  # seconds that a node may take to stop before it is killed
 
@@ -348,10 +351,9 @@ class Role:
         return code
 
 
-# -- outcomes ----------------------------------------------------------------------------------------------------------
-# Which decisions each node of a running cluster knows: because it decided them, or because it received a snapshot.
-#
-# The nodes' reports may come in any order. `Cast.stands_for` says which message contains which decision.
+# -- which decisions each node knows -----------------------------------------------------------------------------------
+# It has decided them, or has received them in a snapshot. The nodes' reports may come in any order. `Cast.stands_for`
+# says which message contains which decision.
 
 Expected = Mapping[Address, Counter[type]]
 """For each node, the number of decisions of each kind that it must know."""
@@ -412,12 +414,10 @@ class Outcomes:
             self.given[node].append(decision)
 
 
-# -- retrying client ---------------------------------------------------------------------------------------------------
-# The client of a cluster. It repeats a request if its server cannot say whether the request was done.
-#
-# The client does not ask again at once: the request might be done twice, because ZAB keeps no table of its clients'
-# requests. It waits, and then repeats only those requests that no node has reported as done. `Cast.asks_again` says
-# which answers leave it in doubt.
+# -- repeating a request -----------------------------------------------------------------------------------------------
+# The client repeats a request if its server cannot say whether the request was done. It does not ask again at once: the
+# request might be done twice, because ZAB keeps no table of its clients' requests. It waits, and then repeats only
+# those requests that no node has reported as done. `Cast.asks_again` says which answers leave it in doubt.
 
 CLIENT_PATIENCE = 3.0  # seconds to wait before a request is repeated: a request on its way takes far less
 
@@ -482,10 +482,9 @@ class RetryingClient:
         return f"repeats {asked} to {doubt.to}: the answer was {answered}, and no node has reported it as done"
 
 
-# -- stopped cluster view ----------------------------------------------------------------------------------------------
-# The view that invariants get of a stopped cluster: its decisions and journals.
-#
-# The state of its processes and the messages between them are gone. An invariant that needs them is not judged.
+# -- what invariants see of a stopped cluster --------------------------------------------------------------------------
+# Its decisions and journals are left, but the state of its processes and the messages between them are gone. An
+# invariant that needs those is not judged.
 
 T = TypeVar("T")
 
@@ -535,15 +534,15 @@ class Aftermath:
     def __getattr__(self, name: str) -> NoReturn:
         lacks(name)
 
-    def unseen(self, claim: Invariant) -> str | None:
+    def unseen(self, invariant: Invariant) -> str | None:
         """The unknown thing that this invariant needs. None if it can be judged."""
         try:
-            claim.refute(self)
+            invariant.refute(self)
         except Unseen as unseen:
             return unseen.what
         return None
 
     def violations(self) -> tuple[Violation, ...]:
         """Every invariant that is violated, with its witness."""
-        judged = (claim for claim in self.cast.invariants if self.unseen(claim) is None)
-        return tuple(filter(None, (claim.refute(self) for claim in judged)))
+        judged = (invariant for invariant in self.cast.invariants if self.unseen(invariant) is None)
+        return tuple(filter(None, (invariant.refute(self) for invariant in judged)))

@@ -3,7 +3,7 @@
 A step changes one node, as a rule, while an invariant such as "a promise is kept" looks at the journals of others. The
 checker hands each invariant a view that notes what is read. At the next step the answer still stands if all of that is
 as it was. A summary (see `kernel.invariant.summary`) is remembered in the same way, and what it read counts for the
-claim that uses it only if the summary has another value.
+invariant that uses it only if the summary has another value.
 
 The results are the same as those of `World.violations`. It is fast only if the worlds are given in the order of the
 run. Another order gives the same results, but every invariant is checked again.
@@ -55,15 +55,15 @@ class InvariantChecker:
     def violations(self, world: World) -> tuple[Violation, ...]:
         """Every invariant of the cast that this world refutes, with its witness: as `World.violations`."""
         self.view.look_at(world)
-        return tuple(filter(None, (self._refute(claim, world) for claim in world.cast.invariants)))
+        return tuple(filter(None, (self._refute(invariant, world) for invariant in world.cast.invariants)))
 
-    def _refute(self, claim: Invariant, world: World) -> Violation | None:
+    def _refute(self, invariant: Invariant, world: World) -> Violation | None:
         try:
-            return None if self.view.derive(claim.check) is None else claim.refute(world)
+            return None if self.view.derive(invariant.check) is None else invariant.refute(world)
         except TimeLimit as stopped:
-            return claim.refute(world, stopped)
+            return invariant.refute(world, stopped)
         except (Exception, Unseen):  # the world has all there is, and `refute` says what an exception means
-            return claim.refute(world)
+            return invariant.refute(world)
 
 
 class _NotingView:

@@ -179,11 +179,11 @@ def deciders(cast: Cast) -> frozenset[Address]:
     return frozenset(decision.node for world in (start, *ends) for decision in world.decisions)
 
 
-# -- seeded ------------------------------------------------------------------------------------------------------------
-# A random run that depends only on its seed, which determines all latencies and faults.
+# -- a random run ------------------------------------------------------------------------------------------------------
+# It depends only on its seed, which determines all latencies and faults.
 #
-# The earliest event happens next. Most steps change one machine and a few messages. The next events of all others are
-# cached: machines and envelopes never change, and a world shares them with the one before it.
+# Most steps change one machine and a few messages. The next events of all others are cached: machines and envelopes
+# never change, and a world shares them with the one before it.
 
 SECOND = microseconds(1.0)
 Event = tuple[int, int, int, int, Choice | Envelope | None]

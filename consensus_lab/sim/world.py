@@ -149,12 +149,12 @@ class World:
 
     def violations(self, invariants: tuple[Invariant, ...] | None = None) -> tuple[Violation, ...]:
         """The invariants that do not hold here, each with its witness: those of the cast, or the given ones."""
-        claims = self.cast.invariants if invariants is None else invariants
-        return tuple(filter(None, (claim.refute(self) for claim in claims)))
+        judged = self.cast.invariants if invariants is None else invariants
+        return tuple(filter(None, (invariant.refute(self) for invariant in judged)))
 
 
 def lacks(name: str) -> NoReturn:
-    """For `__getattr__` of other views. A claim that was written for a World may read more of it than a `View` has."""
+    """For `__getattr__` of other views. An invariant that was written for a World may read more than a `View` has."""
     if not name.startswith("_") and name in {*dir(World), *World.__annotations__} - {*dir(View)}:
         raise Unseen(f"view.{name}", "only run, replay and play can judge it")
     raise AttributeError(f"a view has no attribute {name!r}")

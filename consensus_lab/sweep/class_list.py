@@ -1,4 +1,7 @@
-"""Reads a class list: a CSV file as Excel, Moodle or Canvas saves it, or one name on each line."""
+"""Reads a class list, and finds the student of each submission in it.
+
+The list is a CSV file as Excel, Moodle or Canvas saves it, or has one name on each line.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,8 @@ from pathlib import Path
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
+from consensus_lab.sweep.submissions import author
+from consensus_lab.sweep.work import Row
 
 MOST_BYTES, MOST_TITLE_ROWS = 5_000_000, 10
 COLUMNS = {
@@ -99,3 +104,27 @@ def _text(path: Path) -> str:
         if not re.search(f"\0|{garbled}", text := data.decode(encoding, "replace")):
             return decoded(text.encode())
     raise BadInput(tr('{path} is a workbook, or text in an unknown encoding: save it as "CSV UTF-8"', path=path))
+
+
+def identify(rows: list[Row], students: list[Student]) -> list[Row]:
+    """Add to each row what the list says of its student. Returns the students who are left.
+
+    Nothing is guessed: a row that fits two students, or shares its student and lesson with another row, gets none.
+    """
+    rows_of: list[list[Row]] = [[] for _ in students]
+    spellings = [student.spellings for student in students]
+    for row in rows:
+        name, _, account = author(row["student"]).removesuffix(")").partition("(")
+        fitting = [at for at, student in enumerate(students) if account and student.account == account]
+        fitting = fitting or [at for at, known in enumerate(spellings) if letters(name) in known]
+        if len(fitting) == 1:
+            rows_of[fitting[0]].append(row)
+    left = []
+    for student, own in zip(students, rows_of, strict=True):
+        facts = {"id": student.id, "last_name": student.last, "first_name": student.first, "email": student.email}
+        lessons, is_one = [row.get("lesson") for row in own], len({author(row["student"]) for row in own}) == 1
+        sure = [row for row in own if is_one and lessons.count(row.get("lesson")) == 1]
+        for row in own:
+            row.update(facts if row in sure else {"undecided_for": student.name})
+        left += [] if sure else [facts | {"student": student.name} | ({"submissions": len(own)} if own else {})]
+    return left

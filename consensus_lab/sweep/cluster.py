@@ -19,7 +19,8 @@ from urllib.parse import urlsplit
 from consensus_lab.installation import install_command
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.engines import AHEAD, TRIES
-from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Tally, Work, perform
+from consensus_lab.sweep.kinds import perform
+from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Tally, Work
 
 LOOPBACK = "127.0.0.1"
 PATIENCE = 5  # seconds to wait for the answer of a scheduler

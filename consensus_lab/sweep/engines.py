@@ -17,7 +17,8 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from consensus_lab.language.escaping import guard_streams
-from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Row, Tally, Work, perform
+from consensus_lab.sweep.kinds import perform
+from consensus_lab.sweep.work import Batch, Done, Lost, Outcome, Row, Tally, Work
 
 TRIES = 3
 """How often a batch may kill its worker until it is given up."""

@@ -1,4 +1,4 @@
-"""Finds the submissions of a class in folders: the student and the time of each file."""
+"""Finds the submissions of a class, in folders or in a download: the student and the time of each file."""
 
 from __future__ import annotations
 
@@ -164,11 +164,10 @@ def _submission(student: str, file: Path) -> Row:
     }
 
 
-# -- downloads ---------------------------------------------------------------------------------------------------------
-# Sorts what Moodle or Canvas gives for "download all submissions" into a folder for each student.
-#
-# Only Python files and packs are written, piece by piece and under names made here, so a zip can neither fill the
-# memory nor write outside its folder.
+# -- downloads from Moodle or Canvas -----------------------------------------------------------------------------------
+# What they give for "download all submissions" is sorted into a folder for each student. Only Python files and packs
+# are written, piece by piece and under names made here, so a zip can neither fill the memory nor write outside its
+# folder.
 
 MOODLE = re.compile(r"(?P<name>.+)_(?P<number>\d+)_assignsubmission_(?:file|onlinetext)_?(?P<file>.*)(?P<end>)")
 CANVAS = re.compile(r"(?P<name>[^_]*)_(?i:late_)?(?P<number>\d+)_\d{3,}_(?P<file>.+?)(?:-\d+)?(?P<end>\.\w+)")

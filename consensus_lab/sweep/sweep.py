@@ -66,8 +66,8 @@ class Sweep:
         return len(self.tally.failures) > sum(open_ended)
 
 
-# -- sizing ------------------------------------------------------------------------------------------------------------
-# Chooses the size of batches, so that sending a batch takes little time compared with doing it.
+# -- the size of a batch -----------------------------------------------------------------------------------------------
+# It is chosen so that sending a batch takes little time compared with doing it.
 
 LEAST = 0.05
 """A batch with less work, in seconds, is too small: a cluster needs about 2 ms to send one."""

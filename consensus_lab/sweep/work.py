@@ -1,18 +1,16 @@
-"""The work that is sent to a worker: the kind of check, the shared data, and a batch of items. It contains only names
-and JSON. The worker imports its own installed package.
+"""What a sweep sends to a worker, and the tally that comes back.
+
+The work is the kind of check, the shared data, and a batch of items. A tally has counters, rows and failures, of one
+batch or of a whole sweep. Both contain only names and JSON: the worker imports its own installed package.
 """
 
 from __future__ import annotations
 
-import time
 from collections import Counter
-from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.scenarios.time_limit import rule_limit
-
+Row = dict[str, Any]
 Item = Any
 """Plain JSON: a seed, a bound, a name, a submission."""
 
@@ -50,29 +48,6 @@ class Lost:
 
 
 Outcome = Done | Lost
-
-
-def perform(kind: str, common: Row, items: list[Item]) -> Row:
-    """Do a batch in this process, and return its tally as JSON. An item that raises has failed; the others go on."""
-    from consensus_lab.sweep.kinds import KINDS
-
-    one: Callable[[Row, Item], Tally] = KINDS[kind].one
-    whole = Tally()
-    began = time.perf_counter()
-    for item in items:
-        try:
-            with rule_limit():
-                whole.add(one(common, item))
-        except (Exception, TimeLimit) as error:
-            whole.failures.append({"item": KINDS[kind].name_of(item), "what": f"{type(error).__name__}: {error}"})
-    whole.done, whole.seconds = len(items), time.perf_counter() - began
-    return whole.as_json()
-
-
-# -- tally -------------------------------------------------------------------------------------------------------------
-# The results that a worker sends back, and those of a whole sweep: counters, rows and failures, all plain JSON.
-
-Row = dict[str, Any]
 
 
 @dataclass

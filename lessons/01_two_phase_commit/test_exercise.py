@@ -32,10 +32,10 @@ def everyone_acknowledges(view: View) -> str | None:
 
 def with_random_faults(completes=False, **classes):
     """A crash at every point, and storms with one to five participants."""
-    claims = [everyone_decides, everyone_acknowledges] if completes else [everyone_decides]
-    crash_at_every_point(cast(2, **classes), eventually=claims)
+    goals = [everyone_decides, everyone_acknowledges] if completes else [everyone_decides]
+    crash_at_every_point(cast(2, **classes), eventually=goals)
     for participants in range(1, 6):
-        storm(cast(participants, **classes), seeds=20, eventually=claims)
+        storm(cast(participants, **classes), seeds=20, eventually=goals)
 
 
 class TestCountingCoordinator:

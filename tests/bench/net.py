@@ -18,7 +18,7 @@ from consensus_lab.net.codec import Codec
 from consensus_lab.net.host import Host
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.ports import Ports
-from consensus_lab.net.tcp_bus import Network, TcpBus
+from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 
 ENTRIES = 20_000
 WINDOW = 1_000  # entries under way at once
@@ -88,7 +88,7 @@ class Follower(Process):
 async def replicate(folder: Path, ports: Ports) -> tuple[float, list[Journal]]:
     """Seconds for ENTRIES commits, and the journals that hold them."""
     done = asyncio.Event()
-    network = Network("bench", Links.FIFO, Codec(vocabulary(sys.modules[__name__])), ports.numbers)
+    network = TcpNetwork("bench", Links.FIFO, Codec(vocabulary(sys.modules[__name__])), ports.numbers)
     processes: dict[Address, Process] = {"leader": Leader(done), **{peer: Follower("leader") for peer in FOLLOWERS}}
     journals = {address: Journal(folder / address, network.codec) for address in processes}
     hosts = {a: Host(a, p, TcpBus(a, network), journals[a]) for a, p in processes.items()}

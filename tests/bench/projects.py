@@ -21,7 +21,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, find_lesson
-from consensus_lab.grading.projects.bank import Answer, graded, known_bugs, solutions
+from consensus_lab.grading.projects.bank import Answer, known_bugs, solutions
+from consensus_lab.grading.projects.project_check import graded
 from consensus_lab.grading.projects.runs import OTHER_SEEDS
 from consensus_lab.grading.reports import Report
 

@@ -29,7 +29,7 @@ from consensus_lab.net.host import Host
 from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.ports import HOST, Ports
-from consensus_lab.net.tcp_bus import Network, TcpBus
+from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.on_tcp.role_main import network_of
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Put, Reply, Request
@@ -81,7 +81,7 @@ def serve(protocol: str, me: Address, ports: str, data: str) -> None:
     print(time.process_time() - begun)
 
 
-async def _serve(players: Cast, me: Address, network: Network, data: Path) -> None:
+async def _serve(players: Cast, me: Address, network: TcpNetwork, data: Path) -> None:
     journal = Journal(data / me, network.codec)
     host = Host(me, players.fresh(me), TcpBus(me, network), journal)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, host.stop)
@@ -118,7 +118,7 @@ class Client(asyncio.Protocol):
 
     transport: asyncio.Transport
 
-    def __init__(self, network: Network, subject: Subject) -> None:
+    def __init__(self, network: TcpNetwork, subject: Subject) -> None:
         self._network = network
         self._subject = subject
         self._frames = Frames()
@@ -179,7 +179,7 @@ class Client(asyncio.Protocol):
         return time.perf_counter() - begun
 
 
-async def connected(network: Network, subject: Subject) -> Client:
+async def connected(network: TcpNetwork, subject: Subject) -> Client:
     """A client of the leader, once it leads and has answered for the first time. Raises LeaderLostError."""
     loop = asyncio.get_running_loop()
     while True:
@@ -203,7 +203,7 @@ async def connected(network: Network, subject: Subject) -> Client:
 # -- figures -----------------------------------------------------------------------------------------------------------
 
 
-async def replicate(network: Network, subject: Subject, outstanding: int) -> tuple[float, float]:
+async def replicate(network: TcpNetwork, subject: Subject, outstanding: int) -> tuple[float, float]:
     """Commits a second, and the median of their latencies in seconds."""
     client = await connected(network, subject)
     took = await client.keep_asking(outstanding, COMMITS[outstanding])

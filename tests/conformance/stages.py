@@ -22,7 +22,7 @@ from consensus_lab.net.host import Host
 from consensus_lab.net.journal import Journal, recorded
 from consensus_lab.net.platforms.event_loop import plain_loop
 from consensus_lab.net.ports import Ports
-from consensus_lab.net.tcp_bus import Network, TcpBus
+from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.sim import Choice, Crash, Recover, Reset, Submit, Sync, World
 from consensus_lab.sim.machine import Machine
 from consensus_lab.sim.pickers import NEVER, Seeded
@@ -181,7 +181,7 @@ class OnTcp(Stage):
         self.folder = folder
         self.codec = Codec(words)
         self.ports = Ports(cast.addresses)
-        self.network = Network(cast.protocol, cast.links, self.codec, self.ports.numbers)
+        self.network = TcpNetwork(cast.protocol, cast.links, self.codec, self.ports.numbers)
         self.hosts: dict[str, Host] = {}
         self.disks: dict[str, HeldJournal] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}

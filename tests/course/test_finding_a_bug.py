@@ -13,13 +13,14 @@ import pytest
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.grading.failing_case import store, stored
-from consensus_lab.grading.findings import Printed, printed_lines
+from consensus_lab.grading.findings import printed_lines
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.protocols.atomic_commit import cast
 from consensus_lab.scenarios import debugging
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.sim.printing import Printed
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.widgets.why import _last_step
 

@@ -3,8 +3,7 @@
 import pytest
 
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sweep.class_list import Student, read_class_list
-from consensus_lab.sweep.kinds import identify
+from consensus_lab.sweep.class_list import Student, identify, read_class_list
 from consensus_lab.sweep.report import unmatched
 
 MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'

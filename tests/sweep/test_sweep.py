@@ -11,10 +11,10 @@ import pytest
 
 from consensus_lab.sweep import Batch, Done, Lost, Pool, Serial, Sweep, Tally, Work
 from consensus_lab.sweep.engines import TRIES
-from consensus_lab.sweep.kinds import common_row
+from consensus_lab.sweep.kinds import common_row, perform
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.sweep import AIM, LEAST, Sizer
-from consensus_lab.sweep.work import Outcome, perform
+from consensus_lab.sweep.work import Outcome
 
 SEEDS = Work("seeds", common_row("two-phase-commit", "participants=2"))
 DEADLY = """\

@@ -3,11 +3,11 @@
 The title, the sentence and the buttons are not part of it: a page has them as HTML. Only the standard library is used,
 because the browser's Python draws with this package, too.
 
-    text, shapes, style     widths and lines of text; elements; sizes and the style sheet
-    seats, routes, arrows   the nodes, the ways between them, and the messages with their labels
-    grid, tree, packet      the three bodies
-    plans, footer           how nodes and body share the picture; the lines below them
-    export                  all rounds of a deck, for the site's player
+    shapes          elements, sizes, the style sheet, and the widths and lines of text
+    seats, arrows   the nodes; the messages between them, with their ways and labels
+    grid, tree      two of the three bodies
+    plans, footer   how nodes and body share the picture, and the third body, bytes; the lines below them
+    export          all rounds of a deck, for the site's player
 """
 
 from __future__ import annotations

@@ -207,8 +207,8 @@ def _places(bundles: list[Bundle], wide: float, high: float, area: Box) -> Itera
                 yield inside(x + right, y + down)
 
 
-# -- routes ------------------------------------------------------------------------------------------------------------
-# The way of an arrow from seat to seat: straight if nobody stands in between, and else in a bow.
+# -- the way from seat to seat -----------------------------------------------------------------------------------------
+# An arrow is straight if nobody stands in between, and else a bow.
 
 BOWS = (0, 24, -24, 48, -48, 76, -76, 110, -110)
 """How far the middle of an arrow may lie beside the straight line, in the order in which this is tried."""

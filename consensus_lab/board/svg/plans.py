@@ -224,8 +224,8 @@ class BytesPlan:
         return Body(*draw_bytes(scene.board.body, self.stage.area.bottom + 8, self.size))
 
 
-# -- packet ------------------------------------------------------------------------------------------------------------
-# Bytes with named fields: a box for each field, side by side, in as many lines as they need.
+# -- bytes with named fields -------------------------------------------------------------------------------------------
+# Each field is a box. They stand side by side, in as many lines as they need.
 
 GAP = 4
 MOST_BYTES = 32

@@ -1,4 +1,7 @@
-"""The elements of a picture, each as a line of SVG. Most come again in every round, so they are cached."""
+"""What every SVG picture is made of: elements, sizes, the style sheet, and measured text.
+
+Each element is a line of SVG. Most come again in every round, so they are cached.
+"""
 
 from __future__ import annotations
 
@@ -131,8 +134,8 @@ def clean(text: str) -> str:
     return text if text.isprintable() else " ".join(block(text, 1).lines)
 
 
-# -- style -------------------------------------------------------------------------------------------------------------
-# The two sizes of a picture, and the style sheet. A tone is a class that sets `color` from a CSS variable.
+# -- the two sizes, and the style sheet --------------------------------------------------------------------------------
+# A tone is a class that sets `color` from a CSS variable.
 
 
 class Size(NamedTuple):
@@ -186,11 +189,10 @@ def rules() -> str:
     return RULES + "".join(f".board .{tone}{{color:var(--board-{tone})}}" for tone in COLOURS) + "\n"
 
 
-# -- text --------------------------------------------------------------------------------------------------------------
-# How wide a text is, and where its lines end. No browser is at hand, so the widths are those of Arial.
-#
-# Each line is written with its `textLength`. A reader who has another font then sees it a little narrower or wider than
-# that font would be, and never wider than the room that was kept for it.
+# -- the width of a text, and where its lines end ----------------------------------------------------------------------
+# No browser is at hand, so the widths are those of Arial. Each line is written with its `textLength`. A reader who has
+# another font then sees it a little narrower or wider than that font would be, and never wider than the room that was
+# kept for it.
 
 _REGULAR = """278 278 355 556 556 889 667 191 333 333 389 584 278 333 278 278 556 556 556 556 556 556 556 556 556 556
 278 278 584 584 584 556 1015 667 667 722 722 667 611 778 722 278 500 667 556 833 722 778 667 778 722 667 611 722 667 944

@@ -1,4 +1,4 @@
-"""Cells to draw on, and the shapes that all bodies use: chips, cards and lines."""
+"""Cells to draw on, and what all bodies use: chips, cards, lines, and the area in which they stack things."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ JOINTS = dict(zip(["u", "d", "ud", "l", "r", "lr", "dr", "dl", "ur", "ul"], "│
 
 
 class Span(NamedTuple):
-    """Text in one style. The tone is a key of `colours.COLOURS`; filled text has the colour of the ground on it."""
+    """Text in one style. The tone is a key of `legend.COLOURS`; filled text has the colour of the ground on it."""
 
     text: str
     tone: str = "ink"
@@ -192,8 +192,7 @@ def card_width(cards: Iterable[Card], height: int, may_be_cut: bool) -> int:
     )
 
 
-# -- area --------------------------------------------------------------------------------------------------------------
-# What the three bodies share: the place that they are given, and how they stack things in it.
+# -- the area that a body is given -------------------------------------------------------------------------------------
 
 
 class Area(NamedTuple):

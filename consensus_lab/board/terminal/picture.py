@@ -1,4 +1,7 @@
-"""Draws the picture of a slide: its body, and below it the note, the cut links and the alarm."""
+"""Draws the picture of a slide: its body, and below it the note, the cut links and the alarm.
+
+Grids and trees have modules of their own. The third kind of body, bytes, is drawn here.
+"""
 
 from __future__ import annotations
 
@@ -117,8 +120,8 @@ def _legend(canvas: Canvas, scene: Scene, area: Area) -> None:
         kept.pop()
 
 
-# -- footnotes ---------------------------------------------------------------------------------------------------------
-# Makes a picture fit that is too large: users' values can be of any length, and their trees of any size.
+# -- making a picture fit that is too large ----------------------------------------------------------------------------
+# Users' values can be of any length, and their trees of any size.
 
 
 def with_footnotes(frame: Frame, widest: int, shorten: bool = False) -> tuple[Frame, list[str]]:
@@ -182,8 +185,8 @@ def _pruned(scene: Scene, most: int) -> Scene:
     return replace(scene, board=scene.board._replace(body=pruned))
 
 
-# -- packet ------------------------------------------------------------------------------------------------------------
-# Draws bytes: lines that wrap, with each field as a bar between its name and its value.
+# -- bytes with named fields -------------------------------------------------------------------------------------------
+# The lines wrap, and each field is a bar between its name and its value.
 
 LIMITS = (None, 16, 8, 4)
 """The bytes of a field that are shown: all of them, or fewer and fewer until the fields fit in the window."""

@@ -2,7 +2,7 @@
 
 Every exercise must fail as shipped, by saying what is missing. The solution must pass. And the tests must refute every
 wrong answer (see `wrong_answers`), unless equivalent.md says why it makes no difference. An answer that only crashes
-(see `crashes`) does not count as refuted.
+(see `is_crash`) does not count as refuted.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The wrong answers to a lesson's exercises that its tests must refute.
 
-They come from four places: small changes in the solution (`changed_rules`), the classes in the lesson's own
+They come from four places: small changes in the solution (`changes`), the classes in the lesson's own
 wrong_answers.py, those of `consensus_lab.mutants` that replace the same rule, and careless answers to predictions and
 adversaries. A change that makes no difference stands in the lesson's equivalent.md, with the reason.
 """
@@ -131,9 +131,7 @@ def equivalent(lesson: Lesson) -> dict[tuple[str, str], str]:
     return listed
 
 
-# -- changed rules -----------------------------------------------------------------------------------------------------
-# Wrong answers made by machine: one small change in the solution of an exercise.
-#
+# -- one small change in the solution ----------------------------------------------------------------------------------
 # Students make these mistakes again and again: they compare with `>` where it must be `>=`, take the first or the last
 # vote for the highest, write a record without a force or after the message that needs it, or forget a condition or a
 # line. The tests of a lesson must refute each of them, unless the change makes no difference.
@@ -169,7 +167,7 @@ def changes(rule: Function) -> Iterator[Change]:
                 yield Change(what if named[what] == 1 else f"{what} ({named[what]})", changed)
 
 
-# -- kinds of mistakes -----------------------------------------------------------------------------------------------
+# -- kinds of mistakes -------------------------------------------------------------------------------------------------
 
 
 def comparisons(rule: Function) -> Iterator[Change]:
@@ -248,7 +246,7 @@ def _without_part(node: ast.AST) -> Iterator[tuple[str, ast.AST]]:
             yield ast.unparse(test), ast.comprehension(node.target, node.iter, rest, node.is_async)
 
 
-# -- changing a rule -------------------------------------------------------------------------------------------------
+# -- changing a rule ---------------------------------------------------------------------------------------------------
 
 Block = Callable[[Function], list[ast.stmt]]
 """Finds a list of statements in a rule, or the same list in a copy of the rule."""
@@ -319,7 +317,7 @@ def _without_test(rule: Function, block: Block, position: int) -> Function:
     return _edited(rule, block, edit)
 
 
-# -- what a statement does -------------------------------------------------------------------------------------------
+# -- what a statement does ---------------------------------------------------------------------------------------------
 
 
 def _names_only(statement: ast.stmt) -> bool:
@@ -358,8 +356,8 @@ def _may_speak(statement: ast.stmt) -> bool:
     return _calls(statement, MESSAGES) or _passes_context(statement)
 
 
-# -- wrong predictions -------------------------------------------------------------------------------------------------
-# Wrong answers to every prediction: the same claim for all stories, and a text that is not a claim.
+# -- careless predictions ----------------------------------------------------------------------------------------------
+# The same claim for all stories, and a text that is not a claim.
 
 
 class NamesTheFirst(Prediction):
@@ -380,8 +378,8 @@ class NamesNoClaim(Prediction):
 WRONG_PREDICTIONS = (NamesTheFirst, NamesTheLast, NamesNoClaim)
 
 
-# -- wrong schedules ---------------------------------------------------------------------------------------------------
-# Wrong answers to any adversary exercise: schedules that end too soon, cannot be played, or break the rules.
+# -- careless adversaries ----------------------------------------------------------------------------------------------
+# Schedules that end too soon, cannot be played, or break the rules.
 
 
 class DoesNothing(Adversary):

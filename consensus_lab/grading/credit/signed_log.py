@@ -1,8 +1,9 @@
-"""The log in which the tests' process tells the grader its results.
+"""What the grader and the tests' process tell each other: the grader's orders, and the log of the results.
 
-A submission can write to any file that its process has open. So each line is signed, together with its position, with
-a key that is in no file, argument or variable of the environment by the time the submission is loaded. A line that it
-adds or repeats is ignored. If it takes one out, such as the news that it used the library, all later lines are void.
+A submission can write to any file that its process has open. So each line of the log is signed, together with its
+position, with a key that is in no file, argument or variable of the environment by the time the submission is loaded. A
+line that it adds or repeats is ignored. If it takes one out, such as the news that it used the library, all later lines
+are void.
 """
 
 from __future__ import annotations
@@ -52,8 +53,8 @@ def _signature(key: str, position: int, text: bytes) -> bytes:
     return hmac.digest(key.encode(), b"%d %s" % (position, text), "sha256").hex().encode()
 
 
-# -- orders ------------------------------------------------------------------------------------------------------------
-# What the grader tells the tests' process in private: a file that is deleted before the submission is loaded.
+# -- the orders --------------------------------------------------------------------------------------------------------
+# They hold the key, so the grader gives them in private: in a file that is deleted before the submission is loaded.
 
 
 @dataclass(frozen=True)

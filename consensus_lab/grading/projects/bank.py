@@ -1,21 +1,17 @@
-"""The answers that come with a project: its solutions, and its bank of known bugs. Each can be handed in and graded."""
+"""The answers that come with a project: its solutions, and its bank of known bugs. Each can be handed in."""
 
 from __future__ import annotations
 
 import ast
 import re
-import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.grading.exercise_text import Function
-from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson
 from consensus_lab.grading.projects.outline import mark_of
 from consensus_lab.grading.projects.used_files import handed_in_as
-from consensus_lab.grading.reports import Report
-from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.workbook import Workbook
 
 SECRET_IMPORT = re.compile(r"^(\s*)(from|import) ((?:solution|wrong_answers)(?:_\w+)?)\b( as\b)?", re.MULTILINE)
@@ -115,10 +111,3 @@ def hand_in(project: Lesson, answer: Answer | None, folder: Path) -> Workbook:
 def _renamed(found: re.Match[str]) -> str:
     indent, word, module, alias = found.groups("")
     return f"{indent}{word} bank_{module}" + (alias or (f" as {module}" if word == "import" else ""))
-
-
-def graded(project: Lesson, answer: Answer | None, *, only: str = "", start: Start = started) -> Report:
-    """Grade an answer, in all stages or in one. The first failed test of a stage ends it."""
-    with tempfile.TemporaryDirectory(prefix="consensus-lab-project-", ignore_cleanup_errors=True) as folder:
-        book = hand_in(project, answer, Path(folder) / project.name)
-        return grade(book, only=only, briefly=answer is not None, start=start, explain=False)

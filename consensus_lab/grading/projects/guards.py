@@ -4,9 +4,9 @@ A guard that is broken fails the stage, with a sentence that names the rule and 
 that the run ends there. The sentence is also kept: the student's code may catch the error, and the fuzzer may take a
 rule that cannot be repeated for something else.
 
-Loops are stopped by `scenarios.time_limit`, as in every lesson. The other guards are `clocks`, `floods` and
-`check.shared_state`. A recipe for ZooKeeper has no rules that could be run twice: there it is refused that a coroutine
-uses a shared variable which has changed.
+Loops are stopped by `scenarios.time_limit`, as in every lesson. The other guards are `Clocks`, `Floods`, and one
+against variables that all servers share (see `check.shared_state`). A recipe for ZooKeeper has no rules that could be
+run twice: there it is refused that a coroutine uses a shared variable which has changed.
 """
 
 from __future__ import annotations
@@ -259,11 +259,9 @@ def guarding(submission: ModuleType | None, seconds: float = math.inf) -> Iterat
         raise Refuted(guards.broken)
 
 
-# -- clocks ------------------------------------------------------------------------------------------------------------
-# Notices that a rule reads a clock or random numbers.
-#
-# Lint finds the lines that would. But only a stage that really runs such a line shall fail, so a tracing function waits
-# for them. It is installed only if a file has such a line: a right protocol loses no time to it.
+# -- clocks and random numbers -----------------------------------------------------------------------------------------
+# Lint finds the lines that would read them. But only a stage that really runs such a line shall fail, so a tracing
+# function waits for them. It is installed only if a file has such a line: a right protocol loses no time to it.
 
 READS_A_CLOCK = (
     "{rule} reads a clock: {what} ({place}). Time is simulated here, and a run must be repeatable. Set a timer with "
@@ -276,7 +274,7 @@ READS_DICE = (
 
 
 class Clocks:
-    """Calls `report` with a sentence whenever such a line runs."""
+    """Calls `report` with a sentence whenever a rule reads a clock or random numbers."""
 
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
@@ -454,8 +452,7 @@ def _counted(value: Any, item: int, most: int) -> int:
     return size
 
 
-# -- lines -------------------------------------------------------------------------------------------------------------
-# Finds the line of a student's file that a guard names.
+# -- the line of the student's file that a guard names -----------------------------------------------------------------
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 LOGGING = frozenset(("print", "pprint", "debug", "info", "warning", "error", "exception", "critical", "note"))
@@ -559,3 +556,4 @@ def changes(name: str) -> Callable[[ast.AST], bool]:
 
 
 GUARDS: ContextVar[Guards] = ContextVar("guards", default=Guards(on=False))  # noqa: B039 - it watches nothing
+"""The guards of the test that is running. It stands last, because its default needs the classes above."""

@@ -6,13 +6,17 @@ known bug must be refuted by the stage that it names, and not by a mere crash.
 
 from __future__ import annotations
 
+import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from consensus_lab.grading.authoring.lesson_check import LessonReport, Problem, Progress
+from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import FILES, SOLUTIONS, WRONG, Lesson
-from consensus_lab.grading.projects.bank import Answer, graded, known_bugs, solutions
+from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs, solutions
 from consensus_lab.grading.reports import Report
+from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.control import NO_SUCH_NAME
 from consensus_lab.grading.runner.warm_process import warm_start
 
@@ -88,3 +92,10 @@ def _count(report: LessonReport, bug: Answer, found: Report) -> None:
         report.problems.append(Problem(bug.stage, f"its tests did not end: {bug.name} {bug.what}"))
     else:
         report.problems.append(Problem(bug.stage, f"this known bug passes the stage: {bug.name} {bug.what}"))
+
+
+def graded(project: Lesson, answer: Answer | None, *, only: str = "", start: Start = started) -> Report:
+    """Grade an answer, in all stages or in one. The first failed test of a stage ends it."""
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-project-", ignore_cleanup_errors=True) as folder:
+        book = hand_in(project, answer, Path(folder) / project.name)
+        return grade(book, only=only, briefly=answer is not None, start=start, explain=False)

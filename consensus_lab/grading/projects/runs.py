@@ -1,6 +1,6 @@
 """Lets the fuzzer play a student's protocol, and tells the run that fails.
 
-The grader sees only what the cast's `Service` and its claims see. All budgets count seeds and events, so a protocol
+The grader sees only what the cast's `Service` and its invariants see. All budgets count seeds and events, so a protocol
 gets the same marks on a slow machine as on a fast one.
 """
 
@@ -67,8 +67,8 @@ def survives(
 ) -> None:
     """Play these seeds, or so many, with the faults of a schedule. The casts take turns. Raises Refuted.
 
-    No seed begins once `events` have been played. Without `shrinks` a failing run is told as it was: that is for a
-    claim which holds only if nothing is left out or late. Without `cached` the same runs are faster if few steps
+    No seed begins once `events` have been played. Without `shrinks` a failing run is told as it was: that is for an
+    invariant which holds only if nothing is left out or late. Without `cached` the same runs are faster if few steps
     repeat, but no rule is run twice to see whether it is deterministic.
     """
     __tracebackhide__ = True
@@ -184,7 +184,7 @@ def _refute_quiet_flood(cast: Cast, schedule: Schedule, seed: int) -> None:
     """A seed has passed with very many events. It is a flood, too, if the limit of events has ended its faults: all
     servers may have answered, and go on telling each other so for ever.
 
-    Only a run that fails has its choices written down. So it is repeated with a claim that never comes true.
+    Only a run that fails has its choices written down. So it is repeated with a goal that is never reached.
     """
     __tracebackhide__ = True
     doomed = replace(cast, eventually=(Invariant("NEVER", "", lambda view: "never"),))

@@ -1,4 +1,4 @@
-"""Names the likely cause of an error that a beginner's slip has raised: a misspelt name, or a forgotten await."""
+"""Names the likely cause of an error that beginners often make: a misspelt name, or a forgotten await."""
 
 from __future__ import annotations
 

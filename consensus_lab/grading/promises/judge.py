@@ -24,7 +24,7 @@ If a case fails, it is made as small as possible, and the test fails with one se
 - The sentences are templates as for `tr`, and are found for translation if the parameter is called `trial`.
 - If the rule looks at a collection, chance may never draw the mixture that matters. Play all small ones, too:
   `keeps_in_each` with `pools.mixtures`.
-- If the rule works through a backlog, give it one long case, too: `backlog.works_off`.
+- If the rule works through a backlog, give it one long case, too: `works_off`.
 - A rule that is not written, raises an error or never ends is reported without any code in the promise.
 
 The same file always gets the same cases: they depend only on `seed`, the pools and the pinned version of hypothesis.
@@ -46,7 +46,7 @@ from hypothesis import strategies as st
 from hypothesis.errors import Flaky, HypothesisException, InvalidArgument
 from hypothesis.strategies import SearchStrategy
 
-from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Printed, Refuted, overridden_by
+from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.smallest import Failed, Plan, smallest
@@ -54,8 +54,9 @@ from consensus_lab.grading.promises.trial import Broken, Trial, brief
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
+from consensus_lab.sim.printing import Printed
 
-__all__ = ["Trial", "brief", "keeps", "keeps_in_each"]
+__all__ = ["Trial", "brief", "keeps", "keeps_in_each", "works_off"]
 
 CASES = 100
 MOST_SHRINKS = 300
@@ -229,12 +230,11 @@ def _only_the_pools() -> Iterator[None]:
         configuration.set_hypothesis_home_dir(home)
 
 
-# -- backlog -----------------------------------------------------------------------------------------------------------
-# One long case for a rule that works through a backlog: slots, proposals, requests, watches or nodes.
-#
-# A rule that calls itself for each item is right in every small case, and fails on a real backlog at Python's limit for
-# recursion. A case of that length would be slow, and hypothesis raises the limit, too. So the limit is lowered for one
-# shorter case. It leaves room for any rule whose depth does not grow with the backlog.
+# -- one long case -----------------------------------------------------------------------------------------------------
+# It is for a rule that works through a backlog: slots, proposals, requests, watches or nodes. A rule that calls itself
+# for each item is right in every small case, and fails on a real backlog at Python's limit for recursion. A case of
+# that length would be slow, and hypothesis raises the limit, too. So the limit is lowered for one shorter case. It
+# leaves room for any rule whose depth does not grow with the backlog.
 
 LONG = 300
 """So many items has a backlog."""

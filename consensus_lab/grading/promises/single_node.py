@@ -4,7 +4,7 @@ Whole runs reach few of the situations that a rule must handle: a tenth server, 
 new ballot. Here a promise sends such messages itself, and looks at what the node does::
 
     def votes_once(trial):
-        s1 = Alone(trial, cast(pick(trial, (3, 2, 5)), server=trial.kind), "s1")
+        s1 = SingleNode(trial, cast(pick(trial, (3, 2, 5)), server=trial.kind), "s1")
         turn = s1.hears("s2", RequestVote())
         s1.must(turn.receivers(Vote()) == {"s2"}, tr("The first server that asks must get the vote."))
 

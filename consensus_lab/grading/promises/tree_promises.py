@@ -2,6 +2,8 @@
 
 Each promise makes a history happen on the real tree or server, and keeps its own account of it. The student's rule is
 judged by that account, and never by the library's rule.
+
+The last section serves all promises about a part of ZooKeeper's server or client, also those in the lessons' tests.
 """
 
 from __future__ import annotations
@@ -212,8 +214,7 @@ def _try(versions: Versions, op: Any) -> Code:
     return Code.OK
 
 
-# -- zookeeper parts ---------------------------------------------------------------------------------------------------
-# What promises about a part of ZooKeeper's server or client need: a server with that part, and a story of a case.
+# -- a server with a student's part, and the story of a case -----------------------------------------------------------
 
 CLIENTS = ("c1", "c2", "c3")
 LONGEST_STORY = 60

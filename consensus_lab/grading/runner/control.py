@@ -1,4 +1,4 @@
-"""Tells a fault of the grader from a mistake of the student, by a control run.
+"""Tells whose fault an error is. A control run tells a fault of the grader from a mistake of the student.
 
 The place of an error does not say whose fault it is: a rule that returns a wrong value makes the library raise, and a
 broken library raises below a right rule. So a test that ends with an error outside the student's lines is run again
@@ -22,6 +22,7 @@ from types import FrameType
 from consensus_lab.grading.credit.signed_log import orders_for
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.runner.events import Ending, Events
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
@@ -66,8 +67,8 @@ def suspect_error(error: BaseException, tests: str, submission: str, is_submissi
         if is_own or (isinstance(cause, SyntaxError) and cause.filename == submission):
             return ""
     place = _innermost(error)
-    is_claim = isinstance(error, AssertionError) and (type(error) is not AssertionError or _is_in(place, tests))
-    if isinstance(error, Exception) and not is_claim:
+    is_check = isinstance(error, AssertionError) and (type(error) is not AssertionError or _is_in(place, tests))
+    if isinstance(error, Exception) and not is_check:
         return type(error).__name__
     named = PYTHONS.search(str(error).partition("\n")[0])  # an error in another process is known only by its message
     return named[0] if named else ""
@@ -98,8 +99,6 @@ def has_control(book: Workbook) -> bool:
 
 def our_answer(lesson: Lesson, folder: Path) -> Workbook:
     """Write the answer for a control run into this folder."""
-    from consensus_lab.grading.projects.bank import Answer, hand_in  # it imports `grade`, which imports this module
-
     is_solved = (lesson.folder / SOLUTIONS).is_file()
     if lesson.is_project and is_solved:
         with suppress(BadInput):  # it needs the solution of another lesson, which is not installed
@@ -130,11 +129,10 @@ def excuse_faults(events: Events, control: Callable[[list[str]], Events]) -> Non
             events.end(excused, Ending("unjudged", why))
 
 
-# -- crashes -----------------------------------------------------------------------------------------------------------
-# Tells a wrong answer that the tests refute from one that merely crashed.
-#
-# An answer that uses a field which does not exist fails every test, whatever the tests require. So does one at which
-# the library's own code breaks. Neither shows that the tests would notice the mistake that its author had in mind.
+# -- a wrong answer that merely crashes --------------------------------------------------------------------------------
+# `lesson check` must not count it as refuted. An answer that uses a field which does not exist fails every test,
+# whatever the tests require. So does one at which the library's own code breaks. Neither shows that the tests would
+# notice the mistake that its author had in mind.
 #
 # Only the message of a failure comes back from the process of the tests, so the message is read here.
 

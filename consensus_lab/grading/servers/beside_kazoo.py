@@ -87,7 +87,7 @@ class Student:
                 await asyncio.sleep(0)
             quiet = quiet + 1 if self.zk.requests_sent == sent + 1 else 0
             rounds += 1
-            self.claim(rounds < MOST_ROUNDS, tr("it sends requests again and again, and does not wait for an event"))
+            self.require(rounds < MOST_ROUNDS, tr("it sends requests again and again, and does not wait for an event"))
         if self.is_done:
             self._report_failure()
 
@@ -127,7 +127,7 @@ class Student:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
 
-    def claim(self, holds: bool, otherwise: str) -> None:
+    def require(self, holds: bool, otherwise: str) -> None:
         """Raise Refuted with this sentence if something does not hold."""
         __tracebackhide__ = True
         if not holds:
@@ -139,7 +139,7 @@ class Student:
         error = self._task.exception() if self._task is not None else None
         if isinstance(error, NotImplementedError):
             raise not_written(error, self._question) from None
-        self.claim(error is None, f"{type(error).__name__}: {error}")
+        self.require(error is None, f"{type(error).__name__}: {error}")
 
 
 def play(kind: type, question: str, story: Story, *, root: str = "") -> None:
@@ -183,15 +183,15 @@ def shares_lock(kind: type[Lock]) -> None:
         await in_thread(first.acquire)
         lock = kind(student.zk, "/lock")
         await student.begin(lock.__aenter__())
-        student.claim(not student.is_done, tr("you get the lock while kazoo's client holds it"))
+        student.require(not student.is_done, tr("you get the lock while kazoo's client holds it"))
         await in_thread(first.release)
         await student.settle()
-        student.claim(student.is_done, tr("kazoo's client has released the lock, and you still wait"))
-        student.claim(
+        student.require(student.is_done, tr("kazoo's client has released the lock, and you still wait"))
+        student.require(
             not await in_thread(second.acquire, blocking=False), tr("kazoo's client gets the lock while you hold it")
         )
         await student.begin(lock.__aexit__())
-        student.claim(
+        student.require(
             await in_thread(second.acquire, blocking=False), tr("you have released the lock, and kazoo's client waits")
         )
 
@@ -229,15 +229,15 @@ def shares_election(kind: type[Master]) -> None:
             await first.elected()
             master = kind(student.zk, "/election")
             await student.begin(master.run(master.lead))
-            student.claim(not student.leads, tr("you lead while kazoo's client is the master"))
+            student.require(not student.leads, tr("you lead while kazoo's client is the master"))
         finally:
             await first.stop()
         await student.settle()
-        student.claim(student.leads, tr("kazoo's client has stopped, and you do not lead"))
+        student.require(student.leads, tr("kazoo's client has stopped, and you do not lead"))
         student.zk.cnxn.host.hang_up()
         await student.settle()
-        student.claim(not student.leads, tr("your connection was lost, and you still lead"))
-        student.claim(student.is_done, tr("your connection was lost, and you do not let kazoo's client lead"))
+        student.require(not student.leads, tr("your connection was lost, and you still lead"))
+        student.require(student.is_done, tr("your connection was lost, and you do not let kazoo's client lead"))
         await TheirMaster(theirs).stop()
 
     play(kind, "kazoo's Election('/election')", story)
@@ -253,16 +253,16 @@ def shares_queue(kind: type[Queue]) -> None:
         for element in (b"first", b"second"):
             await in_thread(added.put, element)
         await student.begin(queue.get())
-        student.claim(student.result == b"first", tr("kazoo's client has added an element, and you do not take it"))
-        student.claim(
+        student.require(student.result == b"first", tr("kazoo's client has added an element, and you do not take it"))
+        student.require(
             await in_thread(added.get) == b"second",
             tr("you took an element, and kazoo's client gets a wrong one"),
         )
         await student.begin(queue.get())
-        student.claim(not student.is_done, tr("kazoo's client has taken the last element, and you do not wait"))
+        student.require(not student.is_done, tr("kazoo's client has taken the last element, and you do not wait"))
         await in_thread(added.put, b"third")
         await student.settle()
-        student.claim(student.result == b"third", tr("kazoo's client has added an element, and you do not take it"))
+        student.require(student.result == b"third", tr("kazoo's client has added an element, and you do not take it"))
 
     play(kind, "kazoo's Queue('/queue')", story)
 
@@ -285,7 +285,7 @@ def shares_root(kind: type[ClientCnxn]) -> None:
         theirs.chroot = ROOT
         await student.begin(creating(zk))
         name = (await in_thread(theirs.get_children, "/"))[0]
-        student.claim(
+        student.require(
             student.result == f"/{name}",
             tr("you call a node {mine}, and kazoo's client calls it {theirs}", mine=student.result, theirs=f"/{name}"),
         )
@@ -294,7 +294,7 @@ def shares_root(kind: type[ClientCnxn]) -> None:
         await student.begin(waiting(changed))
         await in_thread(theirs.set, f"/{name}", b"new")
         await student.settle()
-        student.claim(student.is_done, tr("kazoo's client has changed a node, and your watcher hears nothing"))
+        student.require(student.is_done, tr("kazoo's client has changed a node, and your watcher hears nothing"))
 
     play(kind, question, story, root=ROOT)
 
@@ -321,10 +321,10 @@ def shares_services(kind: type[Instance]) -> None:
             return known is not None and known.children_count == 1
 
         await student.begin(kind(student.zk, "/services", "web", "10.0.0.1", 80).stay_registered())
-        student.claim(await finds(), tr("kazoo's client does not find your server"))
+        student.require(await finds(), tr("kazoo's client does not find your server"))
         await student.expire()
-        student.claim(student.zk.connected, tr("your session has expired, and you do not begin a new one"))
+        student.require(student.zk.connected, tr("your session has expired, and you do not begin a new one"))
         await student.settle()
-        student.claim(await finds(), tr("your session has expired, and kazoo's client does not find you any more"))
+        student.require(await finds(), tr("your session has expired, and kazoo's client does not find you any more"))
 
     play(kind, "kazoo's client.exists('/services/web')", story)

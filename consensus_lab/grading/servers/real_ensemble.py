@@ -2,6 +2,8 @@
 
 `python -m grading.servers.real_ensemble FILE.py:CLASS ...` starts them, lets kazoo's recipes run on them, strikes
 them (`aimed_faults`), and prints what went wrong. `carried` runs that program (see `trial_process`).
+
+Where Apache's ZooKeeper server is installed, it can be a member of the ensemble, too.
 """
 
 from __future__ import annotations
@@ -27,8 +29,7 @@ from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 
-# -- apache ------------------------------------------------------------------------------------------------------------
-# Apache's ZooKeeper server, where it is installed, as a member of a student's ensemble.
+# -- Apache's server ---------------------------------------------------------------------------------------------------
 
 DEBIAN = Path("/usr/share/java/zookeeper.jar")
 """Where Debian's and Ubuntu's package `zookeeper` puts it."""
@@ -55,7 +56,7 @@ class ApacheProcess(ServerProcess):
         return ["java", *QUICK, "-cp", classes(), main, config]
 
 
-# -- real ensemble -----------------------------------------------------------------------------------------------------
+# -- the student's ensemble --------------------------------------------------------------------------------------------
 
 OURS = 2  # the student's server, if the others are Apache's
 BESIDE_APACHE = "--beside-apache"

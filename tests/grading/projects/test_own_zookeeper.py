@@ -9,7 +9,8 @@ import pytest
 
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.projects.bank import graded, known_bugs, solutions
+from consensus_lab.grading.projects.bank import known_bugs, solutions
+from consensus_lab.grading.projects.project_check import graded
 from consensus_lab.grading.servers.on_log.checks import PROGRAM
 from consensus_lab.grading.servers.trial_process import outcome_of
 

@@ -10,7 +10,8 @@ from consensus_lab.cli import main
 from consensus_lab.grading.findings import command_in
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.projects.bank import Answer, graded, hand_in, known_bugs
+from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
+from consensus_lab.grading.projects.project_check import graded
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.client import Request

@@ -1,4 +1,5 @@
-"""The promises of the exercises in lessons 00 to 06 and 16, one module for each lesson. `alone` says how they work.
+"""The promises of the exercises in lessons 00 to 06 and 16, one module for each lesson.
 
-Each function is the paragraph "Promise" of a handout as code, and requires nothing that the paragraph does not say.
+`single_node` says how they work. Each function is the paragraph "Promise" of a handout as code, and requires nothing
+that the paragraph does not say.
 """

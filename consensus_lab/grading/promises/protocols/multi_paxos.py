@@ -382,8 +382,8 @@ def reads_are_fresh(trial: Trial) -> None:
     reads.node.must(not reads.waiting, why)
 
 
-# -- mixtures ----------------------------------------------------------------------------------------------------------
-# The promises of lesson 04 that are played for every mixture of up to three votes or slots, and one for a crowd.
+# -- every small mixture -----------------------------------------------------------------------------------------------
+# These promises are played for every mixture of up to three votes or slots, and the last one for a crowd.
 
 OLD, NEW, NEWEST = m.Ballot(9, "s2"), m.Ballot(10, "s1"), m.Ballot(10, "s2")
 VOTES = pools.mixtures((m.Accept(OLD, 1, RED, 0), m.Accept(NEW, 1, BLUE, 0), m.Accept(NEWEST, 1, m.NOOP, 0)))
@@ -436,8 +436,8 @@ def remembers_every_client(trial: Trial, count: int) -> None:
     )
 
 
-# -- wording -----------------------------------------------------------------------------------------------------------
-# The messages of lesson 04 as clauses. Written out they are nested three deep, and its handout names only some.
+# -- the messages as clauses -------------------------------------------------------------------------------------------
+# Written out they are nested three deep, and the handout names only some.
 
 
 @short.register

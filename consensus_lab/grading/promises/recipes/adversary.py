@@ -17,13 +17,14 @@ from functools import partial
 from itertools import product
 from random import Random
 
-from consensus_lab.grading.findings import Printed, overridden_by
+from consensus_lab.grading.findings import overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.recipes.game import MOST_DEPTH, ClientMove, Game, is_plain
 from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice, Promise, Race
 from consensus_lab.grading.promises.recipes.report import is_final, note_class, refute
 from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run, Step
 from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper.simulation.called import CalledClient
 
 RUNS, RUNS_WITH_FAULTS = 60, 100
@@ -257,9 +258,9 @@ def _unusual_places(game: Game) -> list[int]:
 
 
 # -- corner cases ------------------------------------------------------------------------------------------------------
-# The cases that are played for every recipe, because chance may leave them out: the corners of its promise, clients
-# with odd names, a second object of the recipe, a rival that acts between a lost write and the next try, and several
-# changes between two requests.
+# These are played for every recipe, because chance may leave them out: the corners of its promise, clients with odd
+# names, a second object of the recipe, a rival that acts between a lost write and the next try, and several changes
+# between two requests.
 
 NAMES = (("web_1", "web_10"), ("a__b", "already-up"), ("lock-1", "ready"))
 """For c1 and c2. They have the separators and words of the recipes' nodes, and in the first pair one begins the other.

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.grading.findings import Finding, NeverEnds, Printed, Refuted
+from consensus_lab.grading.findings import Finding, NeverEnds, Refuted
 from consensus_lab.grading.promises.common_errors import with_advice
 from consensus_lab.grading.promises.recipes.game import Game
 from consensus_lab.grading.promises.recipes.promise import Broken
@@ -28,6 +28,7 @@ from consensus_lab.sim import Choice, Deliver, Impossible, RuleFailed, Sync, Wor
 from consensus_lab.sim.faults import Crash, Reset
 from consensus_lab.sim.moves import Fire, Submit
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZookeeperError
 from consensus_lab.zookeeper.simulation.cast import SERVER, cast
 from consensus_lab.zookeeper.simulation.messages import Slept

@@ -146,8 +146,8 @@ def main(file: str) -> NoReturn:
     judge_and_end(lambda: asyncio.run(asyncio.wait_for(trial.judged(), AT_MOST - 30)), trial.end, trial.folder)
 
 
-# -- watch -------------------------------------------------------------------------------------------------------------
-# Watches a student's real processes: reads their diaries and the tree, judges, and waits for conditions.
+# -- watching the processes --------------------------------------------------------------------------------------------
+# `Watch` reads the diaries of a student's real processes and the tree, judges, and waits for conditions.
 #
 # A right program must pass on a very busy machine, where a session may expire at any time. So only those promises are
 # judged that do not depend on sessions. Patience is counted in looks, and a look counts only if the servers have

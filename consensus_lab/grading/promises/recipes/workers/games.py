@@ -1,4 +1,7 @@
-"""What the adversary tries against masters and workers: calm runs, each single fault at each point, and then chance."""
+"""The games of masters and workers: the cases of each stage, what the adversary tries, and how a lost game is told.
+
+The adversary plays calm runs, then each single fault at each point, and then chance.
+"""
 
 from __future__ import annotations
 
@@ -240,8 +243,7 @@ class _Storm:
             game.move(dice.choice(moves))
 
 
-# -- cases -------------------------------------------------------------------------------------------------------------
-# Who runs, which tasks come, and who may fail: the cases of the stages of 24_workers.
+# -- the cases: who runs, which tasks come, and who may fail -----------------------------------------------------------
 
 MOST_TASKS = 130
 MOST_REQUESTS = 60
@@ -346,11 +348,10 @@ def _spent(run: Run) -> dict[str, int]:
     return {call.client: call.requests - before[call.client] for call in run.calls if before}
 
 
-# -- retelling ---------------------------------------------------------------------------------------------------------
-# Tells the steps of a lost game that matter, in sentences, with the numbers of their rounds on the board.
-#
-# Masters and workers read much, and a run ends when all are idle. So its last steps say little: the cause is a write or
-# a fault long before, or a read without a watch.
+# -- a lost game in sentences ------------------------------------------------------------------------------------------
+# Only the steps that matter are told, with the numbers of their rounds on the board. Masters and workers read much, and
+# a run ends when all are idle. So its last steps say little: the cause is a write or a fault long before, or a read
+# without a watch.
 
 MOST_LINES, LAST_REQUESTS = 20, 5
 

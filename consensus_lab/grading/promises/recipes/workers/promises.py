@@ -1,5 +1,7 @@
-"""The promises of masters and workers. They look at /tasks, /results and /count, at the calls of `choose` and `do`,
-and at which sessions live. All other nodes are the student's.
+"""The promises of masters and workers, and the process around a student's program.
+
+That process gives a master its `choose` and a worker its `do`, and notes their calls. The promises look at these notes,
+at /tasks, /results and /count, and at which sessions live. All other nodes are the student's.
 """
 
 from __future__ import annotations
@@ -14,9 +16,6 @@ from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, 
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.messages import Create
-
-# -- host --------------------------------------------------------------------------------------------------------------
-# The process around a student's program: it gives a master its `choose`, and a worker its `do`.
 
 TASKS, RESULTS, COUNT = "/tasks", "/results", "/count"
 MASTER, WORKER = "master", "worker"
@@ -80,7 +79,7 @@ class Host(Caller):
         await program.worker(do)
 
 
-# -- promises ----------------------------------------------------------------------------------------------------------
+# -- the promises ------------------------------------------------------------------------------------------------------
 
 
 class Session(NamedTuple):
