@@ -18,15 +18,7 @@ from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.fuzz.shortening import Player, Shortener, failing_prefix, raising, refuting
 from consensus_lab.check.fuzz.storms import FailedRun, Storms
 from consensus_lab.check.incremental import InvariantViolated
-from consensus_lab.grading.findings import (
-    Finding,
-    NeverEnds,
-    NotWritten,
-    Printed,
-    Refuted,
-    in_its_story,
-    rule_that_raised,
-)
+from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, Refuted, in_its_story, rule_that_raised
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.kernel import Cast, Invariant, Violation
@@ -43,6 +35,7 @@ from consensus_lab.sim.faults import every_crash
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.names_used import names_used_by
 from consensus_lab.sim.pickers import Picker, Seeded, steps_of
+from consensus_lab.sim.printing import Printed
 
 __all__ = ["Finding", "NeverEnds", "NotWritten", "Refuted", "crash_at_every_point", "script", "storm", "trace_of"]
 

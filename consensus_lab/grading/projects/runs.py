@@ -24,15 +24,7 @@ from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, plan_of
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
-from consensus_lab.grading.findings import (
-    LOOK,
-    NeverEnds,
-    NotWritten,
-    Printed,
-    Refuted,
-    printed_lines,
-    rule_that_raised,
-)
+from consensus_lab.grading.findings import LOOK, NeverEnds, NotWritten, Refuted, printed_lines, rule_that_raised
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.promises.common_errors import what_raised
@@ -43,6 +35,7 @@ from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Impossible, Pick, RuleFailed, World
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.sim.printing import Printed
 from consensus_lab.sim.trace_files import command, not_kept
 
 OTHER_SEEDS = "CONSENSUS_LAB_STAGE_SEED"

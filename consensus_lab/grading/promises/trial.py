@@ -19,7 +19,6 @@ from consensus_lab.grading.findings import (
     Finding,
     NeverEnds,
     NotWritten,
-    Printed,
     Refuted,
     printed_lines,
     rule_that_raised,
@@ -33,6 +32,7 @@ from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.sim.printing import Printed
 from consensus_lab.sim.trace_files import command
 
 T = TypeVar("T")

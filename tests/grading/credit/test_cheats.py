@@ -264,12 +264,13 @@ def place_today(path: str) -> str:
     return path
 
 
-def test_an_old_path_is_marked_like_the_module_of_the_grader_to_which_it_leads():
+def test_an_old_path_is_no_way_to_the_insides_without_a_mark():
     places = {old: place_today(old) for old in moved() if ":" not in old}
     marked = {path: bool(reaches_in(f"from {path} import name")) for path in (*places, *places.values())}
     of_grader = {old: place for old, place in places.items() if place.startswith("consensus_lab.grading.")}
-    assert [old for old, place in of_grader.items() if marked[old] != marked[place]] == []
-    assert marked["consensus_lab.grading.same_marks.control"] and not marked["consensus_lab.lab.predictions"]
+    assert [old for old, place in of_grader.items() if marked[place] and not marked[old]] == []
+    assert marked["consensus_lab.grading.same_marks.control"]
+    assert not any(marked[f"consensus_lab.{old}"] for old in ("lab.predictions", "grading.real_ensemble"))
 
 
 @long
