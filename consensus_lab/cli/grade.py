@@ -13,9 +13,9 @@ from consensus_lab.cli.arguments import Megabytes, OutputFile, Seconds, write
 from consensus_lab.cli.grade_report import own_test_lines, report_lines, say
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.authoring.own_tests import grade_own_tests
 from consensus_lab.grading.failing_case import play_again
 from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade
-from consensus_lab.grading.own_tests import grade_own_tests
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, suspicion
 from consensus_lab.grading.workbook import Workbook, open_workbook
 from consensus_lab.language.sentences import tr

@@ -14,10 +14,10 @@ import click
 from consensus_lab.analysis.linting import lint_file
 from consensus_lab.check.lint import CLOCK, DICE, SHARED, Finding
 from consensus_lab.cli import fitted, paragraphs, terminal_width
+from consensus_lab.grading.authoring.own_tests import NOT_REFUTED
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import LOOK, command_in, without_the_run
 from consensus_lab.grading.lessons import Exercise
-from consensus_lab.grading.own_tests import NOT_REFUTED
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.command_lines import words_of

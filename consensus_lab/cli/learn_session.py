@@ -35,7 +35,6 @@ from consensus_lab.cli.grade_report import (
     verdict_line,
     whole_solution,
 )
-from consensus_lab.grading.choices import choices_in, stories_of, with_choices
 from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.findings import command_in, without_steps, without_the_run
 from consensus_lab.grading.grade import GraderFailed, grade
@@ -44,7 +43,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import warm_start
-from consensus_lab.grading.stories.questions import Question, has_news
+from consensus_lab.grading.stories.questions import Question, choices_in, has_news, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import tr, translated

@@ -39,7 +39,7 @@ def load_log(reference: str) -> LogClass:
             given=reference,
         )
         raise BadInput(problem)
-    kind = logs[reference].code(logs[reference].log) if reference in logs else load_class(reference)
+    kind: type = logs[reference].code(logs[reference].log) if reference in logs else load_class(reference)
     if not issubclass(kind, Process) or not kind.hears(Submit):
         raise BadInput(tr("{name} is no replicated log: that is a Process with a rule for Submit", name=kind.__name__))
     log: LogClass = kind

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import networkx as nx
 
-from consensus_lab.grading.choices import markdown_table
+from consensus_lab.grading.stories.questions import markdown_table
 from consensus_lab.kernel import Address, Cast, Process, Recovered, Start
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol, scenario_files

@@ -16,9 +16,9 @@ from consensus_lab.check.engine.bounds import FAULTS
 from consensus_lab.check.fuzz import KINDS as KINDS_OF_FAULTS
 from consensus_lab.check.linearizability.service import linearizable
 from consensus_lab.cli.grade_report import VERDICTS
-from consensus_lab.grading.choices import stories_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pytest_plugin import sentence_of
+from consensus_lab.grading.stories.questions import stories_of
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.language.typed_text import key_of, prose

@@ -1,1 +1,4 @@
-"""For the author of a lesson: wrong answers to try its tests with, and kits for autograders."""
+"""For the author of a lesson: wrong answers to try its tests with, and kits for autograders.
+
+The tests that a student has written are graded by the same wrong answers (`own_tests`).
+"""

@@ -1,13 +1,165 @@
-"""A story of a prediction as it is drawn, in the terminal and on a lesson's page."""
+"""A prediction as questions: its stories, and the student's choices among their claims.
+
+The choices are kept nowhere but in the student's file, as the code that one would write by hand::
+
+    def foretell(self, story: Story) -> str:
+        return {
+            "it is back": "p1 undecided",
+        }[story.name]
+
+So `grade`, a pack and Gradescope need to know nothing of questions. A method of any other shape is the student's own
+code: it is graded like every rule, and never rewritten. The schedules that a student clicks together on a lesson's
+page are kept in the same way, by ``game.name``.
+"""
 
 from __future__ import annotations
 
+import ast
+import json
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.grading.predictions import Story
-from consensus_lab.language.sentences import tr
+from consensus_lab.grading.exercise_text import definitions_of, parse
+from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.predictions import Prediction, Story
+from consensus_lab.grading.schedules import Adversary, Game
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.user_files import BadInput
+
+ASKED = {Prediction.__name__: "story", Adversary.__name__: "game"}
+"""The parameter of the method, by the base class of the exercise."""
+
+
+@cache
+def stories_of(lesson: Lesson, exercise: Exercise) -> tuple[Story, ...]:
+    """The stories of a prediction."""
+    given = _given_to_tests(lesson, exercise) if exercise.base == Prediction.__name__ else ()
+    return tuple({each.name: each for each in given if isinstance(each, Story)}.values())
+
+
+@cache
+def games_of(lesson: Lesson, exercise: Exercise) -> tuple[Game, ...]:
+    """The games of an adversary."""
+    given = _given_to_tests(lesson, exercise) if exercise.base == Adversary.__name__ else ()
+    return tuple({each.name: each for each in given if isinstance(each, Game)}.values())
+
+
+def _given_to_tests(lesson: Lesson, exercise: Exercise) -> Iterator[object]:
+    """What the tests of an exercise name or have as parameters, alone or in a dictionary, list or tuple.
+
+    Only the statements that define these names are run. The whole file would import pytest and hypothesis, and the
+    student would wait a second longer for the first question.
+    """
+    names: dict[str, object] = {"__name__": "stories"}
+    sys.path.append(str(lesson.folder))  # for a protocol that the lesson brings with it
+    try:
+        tests = lesson.parsed("test_exercise.py")
+        lines, arguments = _code_of(tests, f"Test{exercise.name}")
+        used = {node.id for part in (*lines, *arguments) for node in ast.walk(part) if isinstance(node, ast.Name)}
+        exec(compile(definitions_of(tests, used), "test_exercise.py", "exec"), names)
+        values = [names[name] for name in names if name in used]
+        for argument in arguments:
+            with suppress(NameError):  # it is defined in the class of the tests
+                values.append(eval(ast.unparse(argument), names))
+    except Exception:  # grading will report a mistake in the tests
+        return
+    finally:
+        sys.path.remove(str(lesson.folder))
+    for value in values:
+        if isinstance(value, Mapping):
+            yield from value.values()
+        else:
+            yield from value if isinstance(value, list | tuple) else [value]
+
+
+def _code_of(tests: ast.Module, group: str) -> tuple[list[ast.stmt], list[ast.expr]]:
+    """The statements in the tests of this class, and the arguments of their marks."""
+    parts = [part for node in tests.body if isinstance(node, ast.ClassDef) and node.name == group for part in node.body]
+    methods = [part for part in parts if isinstance(part, ast.FunctionDef)]
+    marks = [mark for method in methods for mark in method.decorator_list if isinstance(mark, ast.Call)]
+    return [line for method in methods for line in method.body], [given for mark in marks for given in mark.args]
+
+
+def for_the_handout(stories: Sequence[Story]) -> str:
+    """How to answer, a table of the stories, and one of the choices: Markdown in the reader's language."""
+    how = tr(
+        "`consensus-lab learn` draws each story, lets you choose by a key, and writes your choice into your file.\n"
+        "You can also write the method yourself."
+    )
+    is_alike = len({story.claims for story in stories}) == 1
+    rows = [["`story.name`", tr("what happens"), *([] if is_alike else [tr("the choices in `story.claims`")])]]
+    for story in stories:
+        own = "; ".join(f"{story.in_words(claim)} (`{claim}`)" for claim in story.claims)
+        rows.append([f"`{story.name}`", translated(story.told), *([] if is_alike else [own])])
+    choices = [[tr("choice"), "`story.claims`"], *([stories[0].in_words(c), f"`{c}`"] for c in stories[0].claims)]
+    return "\n\n".join([how, markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
+
+
+def markdown_table(rows: Sequence[Sequence[str]]) -> str:
+    head, *body = (f"| {' | '.join(row)} |" for row in rows)
+    return "\n".join([head, "|---" * len(rows[0]) + "|", *body])
+
+
+def choices_in(text: str, exercise: Exercise) -> dict[str, str] | None:
+    """The chosen claims by the names of their stories. None if the file answers by other code, or is not Python."""
+    match _answer(text, exercise):
+        case ast.Raise():
+            return {}
+        case ast.Return(ast.Subscript(ast.Dict(keys, values), ast.Attribute(ast.Name("story" | "game"), "name"))):
+            texts = [part.value if isinstance(part, ast.Constant) else None for part in (*keys, *values)]
+            plain = [each for each in texts if isinstance(each, str)]
+            return dict(zip(plain[: len(keys)], plain[len(keys) :], strict=True)) if plain == texts else None
+    return None
+
+
+def with_choices(text: str, exercise: Exercise, choices: Mapping[str, str]) -> str:
+    """The file with these choices in place of those that it has. Raises BadInput if it answers by code."""
+    answer = _answer(text, exercise)
+    if answer is None or choices_in(text, exercise) is None:
+        raise BadInput(f"{exercise.asked} has code of your own, so the choice is not written there")
+    lines = text.split("\n")
+    indent = lines[answer.lineno - 1][: answer.col_offset]
+    step = "\t" if "\t" in indent else "    "
+    rows = (f"{step}{_quoted(name)}: {_in_lines(chosen, indent + step, step)}," for name, chosen in choices.items())
+    last = f"}}[{ASKED[exercise.base]}.name]"
+    lines[answer.lineno - 1 : answer.end_lineno] = (indent + row for row in ("return {", *rows, last))
+    return "\n".join(lines)
+
+
+def _in_lines(text: str, indent: str, step: str) -> str:
+    """A text as Python. A schedule gets a line for each step."""
+    if "\n" not in text:
+        return _quoted(text)
+    rows = (f"{indent}{step}{_quoted(line.strip())[1:-1]}\n" for line in text.strip().split("\n"))
+    return f'"""\n{"".join(rows)}{indent}"""'
+
+
+def _quoted(text: str) -> str:
+    return json.dumps(text, ensure_ascii=False)
+
+
+def _answer(text: str, exercise: Exercise) -> ast.stmt | None:
+    """The only statement of the method, if it has its lines for itself."""
+    try:
+        module = parse(text.encode(errors="replace").decode())
+    except (SyntaxError, ValueError):
+        return None
+    classes = [node for node in module.body if isinstance(node, ast.ClassDef)]
+    parts = [part for node in classes if node.name == exercise.name for part in node.body]
+    methods = [part for part in parts if isinstance(part, ast.FunctionDef) and part.name == exercise.rule]
+    if len(methods) != 1 or [each.arg for each in methods[0].args.args[1:]] != [ASKED.get(exercise.base)]:
+        return None
+    body = methods[0].body[ast.get_docstring(methods[0]) is not None :]
+    if len(body) != 1 or text.split("\n")[body[0].lineno - 1][: body[0].col_offset].strip():
+        return None
+    return body[0]
+
+
+# -- a story as it is drawn, in the terminal and on a lesson's page ----------------------------------------------------
 
 
 @dataclass

@@ -1,7 +1,7 @@
 """The boards of a lesson's page: a story of the handout, a prediction, and a game that is played by clicks.
 
-A click is kept nowhere but in the student's file (see `grading.choices`), so each answer comes with the file's new
-text. The points come from the grader, as for any other exercise.
+A click is kept nowhere but in the student's file (see `grading.stories.questions`), so each answer comes with the
+file's new text. The points come from the grader, as for any other exercise.
 """
 
 from __future__ import annotations
@@ -13,11 +13,10 @@ from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.svg.export import export_deck
-from consensus_lab.grading.choices import choices_in, games_of, stories_of, with_choices
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.schedules import Match
-from consensus_lab.grading.stories.questions import Question
+from consensus_lab.grading.stories.questions import Question, choices_in, games_of, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr, translated

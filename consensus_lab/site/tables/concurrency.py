@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from consensus_lab.analysis.concurrency_sets import Local, Structure, structure
-from consensus_lab.grading.choices import markdown_table
+from consensus_lab.grading.stories.questions import markdown_table
 from consensus_lab.language.sentences import tr
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus_lab.grading.choices import markdown_table
+from consensus_lab.grading.stories.questions import markdown_table
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.contrast import load_contrast, rows
 from consensus_lab.scenarios.contrast.result import HEADINGS

@@ -8,7 +8,7 @@ from functools import partial
 from math import lcm
 from typing import Any
 
-from consensus_lab.grading.choices import markdown_table
+from consensus_lab.grading.stories.questions import markdown_table
 from consensus_lab.kernel import Cast, Cost
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import protocol

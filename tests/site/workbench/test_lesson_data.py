@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
-from consensus_lab.grading.choices import games_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.schedules import played
+from consensus_lab.grading.stories.questions import games_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.user_modules import load_module
