@@ -40,7 +40,6 @@ from consensus_lab.tui.opening import free_session, load_again, open_session
 from consensus_lab.tui.palette import Palette, SteppingCommands
 from consensus_lab.tui.playback import Playback
 from consensus_lab.tui.preferences import Preferences
-from consensus_lab.tui.quiz import score
 from consensus_lab.tui.saving import rescue, save, save_as_test, save_as_text, unsaved
 from consensus_lab.tui.screens.catalogue import catalogue
 from consensus_lab.tui.screens.dialog import AskNumber, ChooseDialog, LeaveDialog, SearchDialog
@@ -48,7 +47,7 @@ from consensus_lab.tui.screens.help import HelpDialog
 from consensus_lab.tui.screens.reports import CoverageDialog, InvariantsDialog
 from consensus_lab.tui.screens.settings import FieldChoice, FieldsDialog, HideDialog, PartitionEditor, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
-from consensus_lab.tui.session import Branch, LiveSession, Session
+from consensus_lab.tui.session import Branch, LiveSession, Session, score
 from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.textual_fixes import KeysInOrder, WithoutControls, ignore_stale_clicks, with_wide_characters
 from consensus_lab.tui.view_model import Hidden, ViewModel

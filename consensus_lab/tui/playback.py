@@ -12,8 +12,9 @@ from textual.timer import Timer
 from textual.widgets import Static
 
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.tui.quiz import VOTING_KEYS, Votes, open_questions, proofs, score, take_votes
+from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.screens.dialog import Dialog
+from consensus_lab.tui.session import open_questions, proofs, score, take_votes
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp

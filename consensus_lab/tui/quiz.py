@@ -1,20 +1,12 @@
-"""The questions of a story: when one is due, the votes of the class, and when the right answer may be shown.
-
-Both views use this. A question is asked whenever one comes to the step that it stands before. Its answer is shown with
-the first narration after it, because that is where a story proves it.
-"""
+"""The votes of a class on a question of a story, and how they are typed and shown. Both views use this."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.narration import Poll
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.session import Session
 
 BAR = 20
 """The width of a bar for all votes."""
@@ -94,33 +86,3 @@ class Votes:
             return tr("✓ The answer: {answer}", answer=answer)
         right, votes = counts[self.poll.right], sum(counts)
         return tr("✓ The answer: {answer} (votes: {right} of {all})", answer=answer, right=right, all=votes)
-
-
-def _in_the_story(session: Session, steps: int) -> bool:
-    """Whether this branch has so many steps in common with the story."""
-    narrated = session.branch.narrated
-    return narrated is None or steps <= narrated
-
-
-def open_questions(session: Session) -> list[int]:
-    """The questions that this branch comes to, by the number of steps before them."""
-    return sorted(at for at in session.polls if _in_the_story(session, at + 1))
-
-
-def take_votes(session: Session, at: int, votes: Votes) -> None:
-    """The question after so many steps has been asked. Passing it again without a vote keeps the earlier votes."""
-    if any(votes.counts) or at not in session.votes:
-        session.votes[at] = votes
-
-
-def proofs(session: Session) -> list[tuple[int, Votes]]:
-    """The questions that were asked and that this branch answers, each with the number of steps that it takes."""
-    end = len(session.branches[0].steps)
-    found = [(min((k for k in session.captions if k > at), default=end), votes) for at, votes in session.votes.items()]
-    return [(steps, votes) for steps, votes in found if _in_the_story(session, steps)]
-
-
-def score(session: Session) -> tuple[int, int]:
-    """The right votes and all votes, of the questions whose answers have been shown."""
-    shown = [votes for votes in session.votes.values() if votes.revealed]
-    return sum(votes.counts[votes.poll.right] for votes in shown), sum(sum(votes.counts) for votes in shown)

@@ -1,4 +1,4 @@
-"""What a visitor finds in the repository: few names at the top, short files, short functions, exact versions."""
+"""What a visitor finds in the repository: few names at the top, a source within its budget, exact versions."""
 
 import ast
 import re
@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+import grimp
+import networkx
 import pytest
 
 from tests.conftest import REPO, needs
@@ -21,13 +23,34 @@ ALLOWED = {
     *("ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
     *("constraints.txt", "Makefile", ".ci", ".github", ".gitignore", ".gitattributes"),
 }
-LONGEST_FILE = 400
-LONGER = {
-    "consensus_lab/tui/app.py": "one class with a short method for each key: Textual looks up actions on the app",
+BUDGETS = {
+    ".": 150,
+    "analysis": 600,
+    "board": 5_500,
+    "check": 15_700,
+    "cli": 5_050,
+    "grading": 17_450,
+    "kernel": 2_700,
+    "language": 600,
+    "mutants": 3_450,
+    "net": 2_300,
+    "old_versions": 450,
+    "on_tcp": 800,
+    "presentation": 600,
+    "problems": 1_000,
+    "protocols": 15_650,
+    "scenarios": 4_850,
+    "sim": 3_600,
+    "site": 9_450,
+    "sweep": 1_700,
+    "tui": 7_850,
+    "zookeeper": 42_200,
 }
-"""Files that may be longer, with the reason why each is one thing."""
+"""The most lines of Python in each package; "." stands for the modules beside the packages."""
+MOST_LINES, MOST_FILES = 140_000, 900
+LONGEST_FILE = 1_000
 LONGEST_FUNCTION = 50
-WIDEST_FOLDER = 32
+WIDEST_PACKAGE = 25
 
 
 @cache
@@ -50,14 +73,39 @@ def test_the_top_level_has_the_required_names_and_only_what_a_reader_or_a_tool_n
     assert {path.parts[0] for path in files()} - ALLOWED == REQUIRED
 
 
-def test_no_file_is_too_long_to_read_in_one_sitting():
-    lines = {str(path): text.count("\n") for path, text in sources()}
-    assert {path for path, count in lines.items() if count > LONGEST_FILE} == set(LONGER)
+def test_no_file_is_too_long_to_be_one_concept():
+    assert {str(path): count for path, text in sources() if (count := text.count("\n")) > LONGEST_FILE} == {}
 
 
-def test_no_folder_of_the_package_has_more_modules_than_a_reader_can_survey():
-    modules = Counter(path.parent for path in files() if path.suffix == ".py" and path.parts[0] == "consensus_lab")
-    assert {str(folder): count for folder, count in modules.items() if count > WIDEST_FOLDER} == {}
+def lines_of_the_package() -> dict[Path, int]:
+    return {path: text.count("\n") for path, text in sources() if path.parts[0] == "consensus_lab"}
+
+
+def test_each_package_keeps_to_its_budget_of_lines():
+    used: Counter[str] = Counter()
+    for path, count in lines_of_the_package().items():
+        used[path.parts[1] if len(path.parts) > 2 else "."] += count
+    assert set(used) == set(BUDGETS)
+    assert {name: f"{count} lines of {BUDGETS[name]}" for name, count in used.items() if count > BUDGETS[name]} == {}
+
+
+def test_the_whole_source_keeps_to_its_budget():
+    lines, modules = sum(lines_of_the_package().values()), len(lines_of_the_package())
+    assert lines <= MOST_LINES
+    assert modules <= MOST_FILES
+
+
+def test_no_package_has_more_modules_and_packages_than_a_reader_can_survey():
+    modules = [path for path in lines_of_the_package() if path.stem != "__main__"]
+    entries = Counter(path.parents[path.stem == "__init__"] for path in modules)
+    assert {str(folder): count for folder, count in entries.items() if count > WIDEST_PACKAGE} == {}
+
+
+def test_no_modules_import_each_other_in_a_circle():
+    """Also not inside of functions. Annotations do not count: a part may name the type of the whole that holds it."""
+    graph = grimp.build_graph("consensus_lab", exclude_type_checking_imports=True, cache_dir=None)
+    imports = networkx.DiGraph({module: graph.find_modules_directly_imported_by(module) for module in graph.modules})
+    assert [sorted(part) for part in networkx.strongly_connected_components(imports) if len(part) > 1] == []
 
 
 def test_no_function_is_longer_than_a_screen():

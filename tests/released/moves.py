@@ -1,7 +1,7 @@
 """Write the last section of `consensus_lab/old_versions/import_paths.txt`: run this after a move, a merge or a rename.
 
 It compares the package with the commit of the last release, which the section's heading names, and finds each class,
-function and constant again by its text. A module that is gone leads to where most of its definitions are now. A
+function and constant again by its text. A module that is gone leads to where most of its text is now. A
 definition that went elsewhere, or has another name, gets a row of its own.
 
 A row that ends in `# by hand` is kept: write one for something that was renamed and rewritten at once. For a new
@@ -76,7 +76,8 @@ def rows(old_sources: dict[str, str], new_sources: dict[str, str]) -> dict[str, 
         now = {each.name: match for each in lost if (match := successor(each, named[each.name], arrived))}
         home = module
         if module not in new:
-            places = Counter(match.module for name, match in now.items() if name != "__doc__" or len(now) == 1)
+            found_again = [match for name, match in now.items() if name != "__doc__" or len(now) == 1]
+            places = Counter(match.module for match in found_again for _ in (match.name, *match.words))
             home = found[module] = places.most_common(1)[0][0] if places else nearest_package(module, new)
         for name, match in now.items():
             if not name.startswith("_") and (match.module, match.name) != (home, name):

@@ -21,8 +21,8 @@ from consensus_lab.scenarios.free.experiments import Experiment, carry_out
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep
 from consensus_lab.sim.world import Pick
 from consensus_lab.tui.describe import branch_name, describe_error
-from consensus_lab.tui.quiz import Votes, open_questions, proofs, take_votes
-from consensus_lab.tui.session import Branch, LiveSession, Session
+from consensus_lab.tui.quiz import Votes
+from consensus_lab.tui.session import Branch, LiveSession, Session, open_questions, proofs, take_votes
 
 AT_ONCE = 1_000
 """The steps of a long trace that are read before its first round is shown. No round reaches across their end."""
