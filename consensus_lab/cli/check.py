@@ -227,7 +227,7 @@ def claimed(cast: Cast, eventually: str | None, fairness: Fairness, blocked: boo
     if eventually is not None and blocked:
         raise BadInput("--eventually and --blocked do not go together: use one of them")
     if eventually is not None:
-        return eventually(eventually, fairness, cast)
+        return in_the_end(eventually, fairness, cast)
     if fairness != "message":
         raise BadInput("--fairness needs --eventually")
     return never_blocked(cast) if blocked else Always(cast.invariants)
@@ -272,7 +272,7 @@ def goal_of_all(cast: Cast) -> Invariant:
         raise BadInput(f"{error}; a goal is one of {' | '.join(FORMS[1:])}") from None
 
 
-def eventually(text: str, fairness: Fairness, cast: Cast) -> Eventually:
+def in_the_end(text: str, fairness: Fairness, cast: Cast) -> Eventually:
     """Every fair run reaches this goal."""
     return Eventually(read_goal(text, cast), fairness)
 

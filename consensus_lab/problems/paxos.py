@@ -67,7 +67,7 @@ def is_it_chosen(dice: Random) -> Problem | None:
     return Problem(run, given, table, tr("Which value is chosen?"), reason, [right], options)
 
 
-def _deed(run: Run, dice: Random) -> str:
+def _action(run: Run, dice: Random) -> str:
     """Deliver a message, more often one of a lower ballot. Returns what its receiver has done, if anything."""
     arrivals = [each for each in run.arrivals() if each.to != "l1"]
     if not arrivals:
@@ -94,8 +94,8 @@ def broken_rule(dice: Random) -> Problem | None:
     run.do("submit p1 Propose", "submit p2 Propose")
     broken = list[tuple[int, str, str]]()
     for _ in range(18):  # as many messages as two ballots have
-        if deed := _deed(run, dice):
-            run.note(deed)
+        if action := _action(run, dice):
+            run.note(action)
         seen = {each.invariant.name: each.witness for _, each in run.violations}
         broken += [(len(run.events), RULES[name], translated(seen[name])) for name in RULES if name in seen]
     if not broken or broken[0][0] < 4:

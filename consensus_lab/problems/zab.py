@@ -85,17 +85,17 @@ def stale_read(dice: Random) -> Problem:
     run, totals, seen = Run("zab", "ticking=no", board="clients"), [0], set()
     run.wait(1)
     run.skip_to_here()
-    for number, deed in enumerate(["add", *dice.sample(["add"] * 3 + [dice.choice(("own", "sync", "read"))], 4)], 1):
-        if deed == "read":
+    for number, action in enumerate(["add", *dice.sample(["add"] * 3 + [dice.choice(("own", "sync", "read"))], 4)], 1):
+        if action == "read":
             for _ in range(2 * dice.randrange(number)):  # a proposal and a commit for each write
                 run.do(*run.arrivals(to="n1"))
             run.do(f"submit n1 ReadRequest(1, {number}, Total)")
             event = tr("A reads {value}.", value=run["n1"].replica)
-        elif deed == "sync":
+        elif action == "sync":
             run.do(f"submit n1 SyncRequest(1, {number})")
             event = tr("A calls sync.")
         else:
-            server, amount = 1 if deed == "own" else 3, dice.randint(1, 9)
+            server, amount = 1 if action == "own" else 3, dice.randint(1, 9)
             run.do(f"submit n{server} WriteRequest({server}, {number}, Increment({amount}))")
             totals.append(totals[-1] + amount)
             event = tr("{who} raises the counter to {value}.", who="A" if server == 1 else "B", value=totals[-1])

@@ -32,9 +32,9 @@ def sentence(step: Step[Choice, Any], write: Write = render) -> str:
     done = [*_done((effect for effect in step.asked if id(effect) not in held), write), *_done(step.freed, write)]
     happened = opening(step.choice, write)
     actor = str(step.choice.actor)
-    subject = "it {deeds}" if happened.startswith(actor) else "{node} {deeds}"
-    deeds = [tr(subject, node=actor, deeds=listed(done)) + _place(step)] if done else []
-    consequences = deeds + _waiting(step.held, write)
+    subject = "it {actions}" if happened.startswith(actor) else "{node} {actions}"
+    actions = [tr(subject, node=actor, actions=listed(done)) + _place(step)] if done else []
+    consequences = actions + _waiting(step.held, write)
     if step.refusal:
         happened = tr("{happened}, and refuses it, because it {why}", happened=happened, why=translated(step.refusal))
     elif step.rule == "no rule":
@@ -91,18 +91,20 @@ def _done(effects: Iterable[Effect], write: Write) -> Iterator[str]:
 
     Cancelled timers are left out, because few of them were running.
     """
-    deeds: dict[str, list[str]] = {}
+    actions: dict[str, list[str]] = {}
     for effect in effects:
         if isinstance(effect, Send) and hasattr(effect.message, "deed"):
-            deeds.setdefault(effect.message.deed(effect.to), [])
+            actions.setdefault(effect.message.deed(effect.to), [])
         elif isinstance(effect, Send):
-            deeds.setdefault(write(effect.message), []).append(effect.to)
+            actions.setdefault(write(effect.message), []).append(effect.to)
         elif not isinstance(effect, CancelTimer):
-            deeds.setdefault(_deed(effect, write), [])
-    return (tr("sends {message} to {to}", message=deed, to=listed(to)) if to else deed for deed, to in deeds.items())
+            actions.setdefault(_action(effect, write), [])
+    return (
+        tr("sends {message} to {to}", message=action, to=listed(to)) if to else action for action, to in actions.items()
+    )
 
 
-def _deed(effect: Effect, write: Write) -> str:
+def _action(effect: Effect, write: Write) -> str:
     match effect:
         case Force(record):
             return tr("forces {record}", record=write(record))
@@ -114,7 +116,7 @@ def _deed(effect: Effect, write: Write) -> str:
             return decision(value, write(value))
         case Note(text):
             return tr("notes that {text}", text=translated(text))
-    raise TypeError(f"no deed: {effect!r}")
+    raise TypeError(f"no action: {effect!r}")
 
 
 def decision(value: Any, written: str) -> str:

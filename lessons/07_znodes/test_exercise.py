@@ -235,10 +235,10 @@ class TestStatReader:
 
     @points(2, rubric="understanding")
     def test_two_stats_tell_the_writes_and_the_children_that_came_and_went(self, exercise):
-        deeds, promise = (*tree_promises.DEEDS, tree_promises.REPLACE), tree_promises.tells_what_happened
-        earlier = pools.mixtures(deeds[:3], least=0)[:13]
-        keeps_in_each(exercise.StatReader, promise, earlier=earlier, between=pools.mixtures(deeds))
-        history = pools.steps(pools.one_of(tree_promises.DEEDS))
+        actions, promise = (*tree_promises.ACTIONS, tree_promises.REPLACE), tree_promises.tells_what_happened
+        earlier = pools.mixtures(actions[:3], least=0)[:13]
+        keeps_in_each(exercise.StatReader, promise, earlier=earlier, between=pools.mixtures(actions))
+        history = pools.steps(pools.one_of(tree_promises.ACTIONS))
         keeps(exercise.StatReader, promise, cases=30, earlier=history, between=history)
 
 
@@ -258,7 +258,7 @@ class TestSweeper:
 
     @points(2, rubric="safety")
     def test_only_abandoned_containers_and_ttl_nodes_are_deleted(self, exercise):
-        promise, deeds = tree_promises.sweeps_only_the_abandoned, tree_promises.DEEDS
-        keeps_in_each(exercise.Sweeper, promise, deeds=pools.mixtures(deeds, 0), ttl=[None, 3000], start=[0, 2**41])
-        ttl, history = pools.one_of([None]) | pools.numbers(1, 2**40 - 1), pools.steps(pools.one_of(deeds), 8)
-        keeps(exercise.Sweeper, promise, cases=30, ttl=ttl, start=pools.times, deeds=history)
+        promise, actions = tree_promises.sweeps_only_the_abandoned, tree_promises.ACTIONS
+        keeps_in_each(exercise.Sweeper, promise, actions=pools.mixtures(actions, 0), ttl=[None, 3000], start=[0, 2**41])
+        ttl, history = pools.one_of([None]) | pools.numbers(1, 2**40 - 1), pools.steps(pools.one_of(actions), 8)
+        keeps(exercise.Sweeper, promise, cases=30, ttl=ttl, start=pools.times, actions=history)

@@ -151,7 +151,9 @@ def answers_in_turn(trial, steps, earlier=0):
         else:
             client, request, times = step
             what = (
-                request.deed("zk") if times == 1 else tr("{what}, {times} times", what=request.deed("zk"), times=times)
+                request.action("zk")
+                if times == 1
+                else tr("{what}, {times} times", what=request.action("zk"), times=times)
             )
             trial.step("{client} {what}", client=client, what=what)
             for _ in range(times):
@@ -196,7 +198,7 @@ def judge_answers(trial, client, answers, promised):
             trial.fail(
                 "{client} {what}, and gets {found}. But after the requests before it, the answer must be {right}.",
                 client=client,
-                what=request.deed("zk"),
+                what=request.action("zk"),
                 found=in_words(in_short(request, answer)),
                 right=in_words(due[number]),
             )

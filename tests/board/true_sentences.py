@@ -90,7 +90,7 @@ class Listener:
     def has_done(self, node, clause):
         own = [step for step in self.steps if step.choice.actor == node]
         said = [message_text(each.message) for each in self.arrived if each.sender == node]
-        done = [message_text(each) for step in own for each in self.deeds(step)]
+        done = [message_text(each) for step in own for each in self.actions(step)]
         if clause in ("commits", "commit") and self.after.cast.protocol == "transactions":  # there the store does it
             return "Commit" in said and not self.after.machines["store"].unwritten
         for table, texts in ((MESSAGES, said), (EFFECTS, done + said)):
@@ -110,7 +110,7 @@ class Listener:
         takes_part = own or any(node in self.named(str(each)) for each in self.choices)
         return bool(takes_part) and all(value in self.known_to(node, own) for value in VALUE.findall(clause))
 
-    def deeds(self, step):
+    def actions(self, step):
         """A decision that still waits for the disk is none."""
         yield from (each.message for each in step.asked if isinstance(each, Send))
         free = (each for each in (*step.asked, *step.freed) if each not in step.held)

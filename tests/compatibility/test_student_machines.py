@@ -26,7 +26,7 @@ async def step_and_save():
 
 asyncio.run(step_and_save())
 """
-IN_A_HURRY = "from consensus_lab.grading import process_limits\nprocess_limits.SPAN_BY_THE_CLOCK = 2.0\n"
+IN_A_HURRY = "from consensus_lab.grading.runner import process_limits\nprocess_limits.SPAN_BY_THE_CLOCK = 2.0\n"
 
 
 def python(system: str, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:

@@ -297,11 +297,11 @@ DETAILS = (
     (Detail.KIND, Detail.FLAT),
     (Detail.KIND, Detail.KIND),
 )
-"""How the cause of a step and its deeds are written: the first pair that fits."""
+"""How the cause of a step and its actions are written: the first pair that fits."""
 MOST_FIELDS = 5
 """Of the fields that a restart has changed."""
 WITH_VALUES = 4
-"""So many of DETAILS still show the values of cause and deeds. Rather than go on, a line leaves out its last fields."""
+"""So many of DETAILS still show the values of cause and actions. After them, a line leaves out its last fields."""
 MOST_HOPS = 4
 """Of the messages that lead to a client's last answer: a request, a round among the servers, and the reply."""
 
@@ -421,23 +421,23 @@ class Retelling(FaultLines):
         me = str(step.choice.actor)
         if me in self.cast.clients and (text := self._of_client(place, detail)):
             return text
-        deeds = list(self._deeds(step, detail))
+        actions = list(self._actions(step, detail))
         old, new = self._processes(place)
         is_elected = not leads(self.cast.processes[me])  # a coordinator leads from the start
         if is_elected and old and new and leads(new) and (isinstance(step.choice, Recover) or not leads(old)):
-            deeds.insert(0, tr("becomes the leader"))
+            actions.insert(0, tr("becomes the leader"))
         if isinstance(step.choice, Recover):
-            deeds = self._news(place, every=True, detail=detail)[: MOST_FIELDS - len(deeds)][:most] + deeds
+            actions = self._news(place, every=True, detail=detail)[: MOST_FIELDS - len(actions)][:most] + actions
         elif not any(isinstance(effect, Force | Append) for effect in step.asked):
-            news = self._news(place, detail=detail) or ([] if deeds else self._news(place, every=True, detail=detail))
-            deeds += news[:most]
+            news = self._news(place, detail=detail) or ([] if actions else self._news(place, every=True, detail=detail))
+            actions += news[:most]
         if step.refusal:
-            deeds.append(tr("refuses, because it {why}", why=translated(step.refusal)))
-        if not deeds and not isinstance(step.choice, Recover):
+            actions.append(tr("refuses, because it {why}", why=translated(step.refusal)))
+        if not actions and not isinstance(step.choice, Recover):
             sent = (self.write(effect.message, detail) for effect in step.asked if isinstance(effect, Send))
-            deeds = [tr("sends {message}", message=message) for message in dict.fromkeys(sent)]
+            actions = [tr("sends {message}", message=message) for message in dict.fromkeys(sent)]
         happened = self._cause(place, cause)
-        return tr("{happened}: {deeds}", happened=happened, deeds=tr("; ").join(deeds)) if deeds else happened
+        return tr("{happened}: {actions}", happened=happened, actions=tr("; ").join(actions)) if actions else happened
 
     def _of_client(self, place: int, detail: Detail) -> str:
         """What a client announces says all: its own state is of no interest."""
@@ -482,7 +482,7 @@ class Retelling(FaultLines):
         earlier = (self._arrived[at] for at in since if at in self._arrived)
         return any(each.link == envelope.link and each.step > envelope.step for each in earlier)
 
-    def _deeds(self, step: WorldStep, detail: Detail) -> Iterator[str]:
+    def _actions(self, step: WorldStep, detail: Detail) -> Iterator[str]:
         """Records, decisions and replies. Of several records of one kind the last, unless there is room for all."""
         writes = [effect for effect in step.asked if isinstance(effect, Force | Append)]
         kinds = Counter(type(effect.record) for effect in writes)

@@ -79,23 +79,23 @@ class Turn:
 
     def __str__(self) -> str:
         """In the order in which it happened, because a message that is sent before a write does not wait for it."""
-        deeds, decided = [], self.decided
+        actions, decided = [], self.decided
         for _, same in groupby(self.effects, key=lambda each: (type(each), getattr(each, "message", id(each)))):
             match effects := list(same):
                 case [Send(_, message), *_]:
                     nodes = ", ".join(str(each.to) for each in effects if isinstance(each, Send))
-                    deeds.append(tr("sent {message} to {nodes}", message=short(message), nodes=nodes))
+                    actions.append(tr("sent {message} to {nodes}", message=short(message), nodes=nodes))
                 case [Append(record)] if self.sent() and not self.forced:
-                    deeds.append(tr("wrote {record} without forcing it", record=short(record)))
+                    actions.append(tr("wrote {record} without forcing it", record=short(record)))
                 case [Force(record) | Append(record)]:
-                    deeds.append(tr("wrote {record}", record=short(record)))
+                    actions.append(tr("wrote {record}", record=short(record)))
                 case [Decide(value)] if len(decided) <= 2:
-                    deeds.append(tr("decided {value}", value=short(value)))
+                    actions.append(tr("decided {value}", value=short(value)))
         if len(decided) > 2:
             last = short(decided[-1])
-            deeds.append(tr("decided {count} values, the last of them {value}", count=len(decided), value=last))
-        more = ["…"] if len(deeds) > MOST_TOLD else []
-        return tr("; ").join([*deeds[:MOST_TOLD], *more]) or tr("sent, wrote and decided nothing")
+            actions.append(tr("decided {count} values, the last of them {value}", count=len(decided), value=last))
+        more = ["…"] if len(actions) > MOST_TOLD else []
+        return tr("; ").join([*actions[:MOST_TOLD], *more]) or tr("sent, wrote and decided nothing")
 
 
 class SingleNode:

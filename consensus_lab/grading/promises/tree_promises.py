@@ -33,7 +33,7 @@ from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 NODE = "/a"
 WRITE, CREATE, DELETE, OTHER, REPLACE = "write", "create a child", "delete a child", "other changes", "replace"
-DEEDS = (WRITE, CREATE, DELETE, OTHER)
+ACTIONS = (WRITE, CREATE, DELETE, OTHER)
 """What can happen to a node. The last stands for all that is neither its data nor its list of children."""
 
 
@@ -50,22 +50,22 @@ class _Life:
     def stat(self) -> ZnodeStat:
         return ZnodeStat(*STAT.unpack(self.node.encoded_stat()))
 
-    def do(self, deed: str) -> None:
+    def do(self, action: str) -> None:
         """Tell it and do it, if it is possible."""
         trial, tree, zxid = self.trial, self.tree, next(self._zxids)
-        if deed == WRITE:
+        if action == WRITE:
             trial.step("the node's data is written")
             tree.set_data(NODE, b"same", self.node.version + 1, zxid, self.time)
-        elif deed == CREATE:
+        elif action == CREATE:
             trial.step("a child is created")
             self.children.append(f"{NODE}/{zxid}")
             tree.create(self.children[-1], b"", None, 0, -1, zxid, self.time)
-        elif deed == DELETE:
+        elif action == DELETE:
             if not self.children:
                 return
             trial.step("a child is deleted")
             tree.delete(self.children.pop(), zxid)
-        elif deed == OTHER:
+        elif action == OTHER:
             trial.step("the node's ACL is set")
             tree.set_acl(NODE, READ_ACL_UNSAFE, self.node.aversion + 1)
         else:
@@ -73,20 +73,20 @@ class _Life:
             for path in (*self.children, NODE):
                 tree.delete(path, zxid)
             self.node, self.children = tree.create(NODE, b"", None, 0, -1, next(self._zxids), self.node.ctime), []
-        self.done[deed] += 1
+        self.done[action] += 1
 
 
 def tells_what_happened(trial: Trial, earlier: Sequence[str], between: Sequence[str]) -> None:
-    """The client takes a Stat after the `earlier` deeds, and compares it with a new one after each further deed."""
+    """The client takes a Stat after the `earlier` actions, and compares it with a new one after each further action."""
     life = _Life(trial)
-    for deed in earlier:
-        life.do(deed)
+    for action in earlier:
+        life.do(action)
     trial.step("the client keeps the Stat")
     sighting = trial.kind(life.stat())
     life.done.clear()
-    for deed in ("", *between):
-        if deed:
-            life.do(deed)
+    for action in ("", *between):
+        if action:
+            life.do(action)
         found = sighting.changes_until(life.stat())
         trial.returns(found, tuple, NoneType)
         if life.done[REPLACE]:
@@ -104,15 +104,15 @@ def tells_what_happened(trial: Trial, earlier: Sequence[str], between: Sequence[
         )
 
 
-def sweeps_only_the_abandoned(trial: Trial, ttl: int | None, start: int, deeds: Sequence[str]) -> None:
-    """Between the deeds time passes. After each the server looks, just before and just after a TTL would end."""
+def sweeps_only_the_abandoned(trial: Trial, ttl: int | None, start: int, actions: Sequence[str]) -> None:
+    """Between the actions time passes. After each the server looks, just before and just after a TTL would end."""
     life, written = _Life(trial, CONTAINER_OWNER if ttl is None else ttl_owner(ttl), start), start
     sweeper, span = trial.kind(Settings(), Now(start, 0)), ttl or 60_000
-    for deed in ("", *deeds):
-        if deed:
+    for action in ("", *actions):
+        if action:
             life.time += span // 3
-            life.do(deed)
-            written = life.time if deed == WRITE else written
+            life.do(action)
+            written = life.time if action == WRITE else written
         ages = (life.time - written, span - 1, span, span + 1, 1_000 * span)
         for age in (age for age in ages if written + age >= life.time):
             if ttl is None:

@@ -282,7 +282,7 @@ class Done:
 
 
 @dataclass
-class Deeds:
+class Actions:
     """All that was done, in words and in order. Junqueira, Reed and Serafini (2011), section 2."""
 
     done: list[str] = field(default_factory=list)

@@ -13,9 +13,9 @@ from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.protocols.election.cast import numbers, per_server, voters_among
 from consensus_lab.protocols.zab.application import (
+    Actions,
     Ask,
     Counter,
-    Deeds,
     Done,
     Entered,
     Increment,
@@ -33,10 +33,10 @@ from consensus_lab.protocols.zab.variants import ChangingPeer, CounterAndMembers
 NAME = "zab"
 LOAD = (("writes", "3"),)
 """The parameters of a search or of random runs, if none are given. Nothing is broadcast unless a client writes."""
-APPLICATIONS: dict[str, type[Counter | KeyValueMap | Deeds]] = {
+APPLICATIONS: dict[str, type[Counter | KeyValueMap | Actions]] = {
     "counter": Counter,
     "map": KeyValueMap,
-    "words": Deeds,
+    "words": Actions,
     "members": CounterAndMembers,
 }
 Disk = tuple[History, int, int]

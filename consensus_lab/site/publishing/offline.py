@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 from pathlib import Path
 
@@ -17,9 +18,15 @@ NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf"
 def list_files(site: Path) -> None:
     """Write the checksum and the size of each file. The checksum of the whole list names the build."""
     files = {
-        path.relative_to(site).as_posix(): (checksum([path.read_bytes()]), path.stat().st_size)
+        path.relative_to(site).as_posix(): _entry(path)
         for path in sorted(site.rglob("*"))
         if path.is_file() and not any(map(path.match, NOT_FOR_READERS))
     }
     listed = {"format": FORMAT, "build": checksum([json.dumps(files).encode()]), "files": files}
     (site / LIST).write_text(json.dumps(listed, separators=(",", ":")), encoding="utf-8")
+
+
+def _entry(path: Path) -> list[str | int]:
+    """An archive has a second checksum, of its unpacked form: that is what a browser gets from some hosts."""
+    data = path.read_bytes()
+    return [checksum([data]), len(data), *([checksum([gzip.decompress(data)])] if path.suffix == ".tgz" else [])]

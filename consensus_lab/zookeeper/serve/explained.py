@@ -227,7 +227,7 @@ def _request(body: bytes, asked: Asked) -> str:
     try:
         record = decode_request(type, body[8:]) if len(body) > 8 else None
         action = request_word(type, record).action(tr("the server"))
-        return tr("{number}: the client {deed}", number=number, deed=action)
+        return tr("{number}: the client {action}", number=number, action=action)
     except (NotSimulated, KeyError):
         return f"{number}: {type.name}"
 
@@ -279,11 +279,11 @@ def transaction(logged: LoggedTxn) -> str:
     header, txn, digest = logged
     who = tr("session {id}", id=hexadecimal(header.client_id)) if header.client_id else tr("the server")
     text = tr(
-        "zxid {zxid}, {time}, {who}: {deed}",
+        "zxid {zxid}, {time}, {who}: {action}",
         zxid=hexadecimal(header.zxid),
         time=moment(header.time),
         who=who,
-        deed=action_of(txn, header.type),
+        action=action_of(txn, header.type),
     )
     return text + (tr(" (digest {digest})", digest=hexadecimal(digest.tree_digest)) if digest else "")
 

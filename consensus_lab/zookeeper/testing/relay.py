@@ -235,7 +235,7 @@ class Exchange:
 
     def __str__(self) -> str:
         """``client 1 asks to delete /a``."""
-        return tr("client {number} {deed}", number=self.client, deed=self._action())
+        return tr("client {number} {action}", number=self.client, action=self._action())
 
     def _action(self) -> str:
         # imported here: the simulator is large, and only a report needs its words
@@ -245,7 +245,9 @@ class Exchange:
             with suppress(NotSimulated, ValueError):
                 word, to = request_word(self.type, _shortened(self.record)), tr("the server")
                 if writes := getattr(word, "writes", None):
-                    return tr("in one transaction {deeds}", deeds=tr(", and ").join(each.action(to) for each in writes))
+                    return tr(
+                        "in one transaction {actions}", actions=tr(", and ").join(each.action(to) for each in writes)
+                    )
                 return str(word.action(to))
         name = OpCode(self.type).name if self.type in OpCode.__members__.values() else str(self.type)
         return tr("makes the request {request}", request=" ".join([name, *self.paths]).strip())

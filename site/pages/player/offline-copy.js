@@ -31,19 +31,14 @@
   const published = async () => (await fromHost(LIST, Date.now())).json();
   const listOf = async (build) => (await caches.match(address(LIST), { cacheName: PREFIX + build }))?.json();
 
-  // If a host sends a .tgz with "Content-Encoding: gzip", the browser unpacks it, and the page never sees the bytes that
-  // have the checksum. Only their number can be compared, if the host tells it. worker.js reads either form.
-  function isUnpacked(file, bytes, { headers }, size) {
-    const isTar = new TextDecoder().decode(bytes.slice(257, 262)) === "ustar";
-    return file.endsWith(".tgz") && isTar && Number(headers.get("Content-Length") ?? size) === size;
-  }
-
-  async function download(file, checksum, size) {
+  // If a host sends a .tgz with "Content-Encoding: gzip", the browser unpacks it. So the list also has the checksum of
+  // that form, and worker.js reads either.
+  async function download(file, checksum, unpacked = checksum) {
     const response = await fromHost(file, checksum);
     const bytes = await response.arrayBuffer();
     const digest = Array.from(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)), (byte) => byte.toString(16).padStart(2, "0"));
     // Some hosts add lines of their own to each page, so a page need not have its checksum.
-    if (!file.endsWith(".html") && !digest.join("").startsWith(checksum) && !isUnpacked(file, bytes, response, size)) throw changed();
+    if (!file.endsWith(".html") && ![checksum, unpacked].some((each) => digest.join("").startsWith(each))) throw changed();
     return new Response(bytes, { headers: { "Content-Type": response.headers.get("Content-Type") || "" } });
   }
 
@@ -54,10 +49,10 @@
     let done = 0;
     async function work() {
       while (left.length) {
-        const [file, [checksum, size]] = left.pop();
+        const [file, [checksum, size, unpacked]] = left.pop();
         if (!await cache.match(address(file))) {
           const same = older?.files[file]?.[0] === checksum && await caches.match(address(file), { cacheName: PREFIX + older.build });
-          await cache.put(address(file), same || await download(file, checksum, size));
+          await cache.put(address(file), same || await download(file, checksum, unpacked));
         }
         tell(done += size, total);
       }
