@@ -33,7 +33,7 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import called, fact, told
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Names, Path, Tree, Watch
-from consensus_lab.scenarios.free.further_requests import picker_after
+from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import WAVES, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit

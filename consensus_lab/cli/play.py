@@ -127,7 +127,7 @@ def chosen_talk(target: str | None, prints_notes: bool, has_options: bool) -> Ta
         return None
     if has_options:
         fail(tr("a lecture takes none of --step, --view, --nodes and --cast"), ExitCode.BAD_INPUT)
-    from consensus_lab.board.lectures.notes import notes
+    from consensus_lab.board.lectures.runs import notes
     from consensus_lab.tui.board.lecture import Talk
 
     talk = Talk(target)

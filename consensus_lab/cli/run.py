@@ -17,7 +17,7 @@ from consensus_lab.scenarios.catalogue import refuse_unrepeatable, with_nodes
 from consensus_lab.scenarios.claims import FORM as COST_LIMITS
 from consensus_lab.scenarios.claims import FORMS as CLAIMS
 from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.free.further_requests import note_on_defaults
+from consensus_lab.scenarios.free.typed import note_on_defaults
 from consensus_lab.scenarios.scenario import Interrupted, Performance, Scenario
 from consensus_lab.scenarios.script import BEATS, ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart, Stage, Unmet

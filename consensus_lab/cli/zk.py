@@ -263,7 +263,7 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
     """Write the trace, and say how much of what was recorded it contains."""
     from consensus_lab.kernel.trace import header_for
     from consensus_lab.zookeeper.serve.recordings.merging import merge
-    from consensus_lab.zookeeper.serve.recordings.reading import read_recordings
+    from consensus_lab.zookeeper.serve.recordings.recording import read_recordings
 
     merged = merge(read_recordings(recordings))
     header = header_for(merged.cast, "a recorded ensemble", "recording")

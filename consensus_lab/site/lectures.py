@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.board.lectures import lecture_files
-from consensus_lab.board.lectures.notes import notes
 from consensus_lab.board.lectures.reading import Segment, load_lecture
-from consensus_lab.board.lectures.runs import Run, runs_of
+from consensus_lab.board.lectures.runs import Run, notes, runs_of
 from consensus_lab.board.svg.export import export_deck
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files

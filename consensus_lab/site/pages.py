@@ -18,10 +18,8 @@ from consensus_lab.site.recordings import recorded
 from consensus_lab.site.reference import api_reference, cast_list, command_list, kernel_reference, public_names
 from consensus_lab.site.sources import BuildFailed, body_of, described, with_entry
 from consensus_lab.site.statechart import statechart, transition_table
-from consensus_lab.site.tables.concurrency import concurrency_table
-from consensus_lab.site.tables.contrast import contrast_table
+from consensus_lab.site.tables import concurrency_table, contrast_table, history_figure, invariant_list, judged_history
 from consensus_lab.site.tables.costs import cost_table
-from consensus_lab.site.tables.invariants import history_figure, invariant_list, judged_history
 from consensus_lab.site.widgets._figures import widget_figure, widget_files
 
 MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)

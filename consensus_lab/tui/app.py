@@ -27,10 +27,10 @@ from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Cut, Heal
-from consensus_lab.tui.board.canvas import Canvas
 from consensus_lab.tui.board.lecture import SlideScreen, Talk
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
+from consensus_lab.tui.board.sheet import Canvas
 from consensus_lab.tui.board.start import Contents, StartPage
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.describe import Fold
@@ -465,9 +465,7 @@ class SteppingApp(KeysInOrder):
             )
 
     def _compare(self, partner: object) -> None:
-        from consensus_lab.tui.board.compare import CompareBoards, TwoBoards
-        from consensus_lab.tui.comparison import beside
-        from consensus_lab.tui.screens.compare import CompareScreen
+        from consensus_lab.tui.comparison import CompareBoards, CompareScreen, TwoBoards, beside
 
         if partner is None:
             return

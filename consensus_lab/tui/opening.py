@@ -15,7 +15,7 @@ from consensus_lab.kernel.trace import Record
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import make_cast, scenario_files, words_of
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
-from consensus_lab.scenarios.free.further_requests import note_on_defaults, picker_after
+from consensus_lab.scenarios.free.typed import note_on_defaults, picker_after
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on

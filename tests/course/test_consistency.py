@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.analysis.histories import history_named
 from consensus_lab.check.linearizability.history import Operation
-from consensus_lab.site.tables.invariants import PAGES, judged_history, verdicts
+from consensus_lab.site.tables import PAGES, judged_history, verdicts
 
 
 def strongest(history) -> str:

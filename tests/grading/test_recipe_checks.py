@@ -9,8 +9,7 @@ from consensus_lab.grading import recipe_checks
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.findings import NotJudged, Refuted
 from consensus_lab.grading.recipe_checks import clients, every_schedule
-from consensus_lab.old_versions.comparing import same_answers
-from consensus_lab.old_versions.single_call import Case, Lost, same_results
+from consensus_lab.old_versions.single_call import Case, Lost, same_answers, same_results
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.configuration import Follower

@@ -7,8 +7,8 @@ import pytest
 from textual import events
 
 from consensus_lab.board.lectures import lecture_files
-from consensus_lab.board.lectures.notes import questions
 from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.board.lectures.runs import questions
 from consensus_lab.cli.new import filled
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.descriptor import PACKAGE

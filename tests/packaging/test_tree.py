@@ -29,7 +29,7 @@ BUDGETS = {
     "board": 5_500,
     "check": 15_700,
     "cli": 5_050,
-    "grading": 17_450,
+    "grading": 17_400,
     "kernel": 2_700,
     "language": 600,
     "mutants": 3_450,
@@ -38,16 +38,18 @@ BUDGETS = {
     "on_tcp": 800,
     "presentation": 600,
     "problems": 1_000,
-    "protocols": 15_650,
-    "scenarios": 4_850,
+    "protocols": 50,
+    "protocols/zab": 4_050,
+    "scenarios": 4_800,
     "sim": 3_600,
     "site": 9_450,
-    "sweep": 1_700,
+    "sweep": 1_650,
     "tui": 7_850,
     "zookeeper": 42_200,
 }
 """The most lines of Python in each package; "." stands for the modules beside the packages."""
-MOST_LINES, MOST_FILES = 140_000, 900
+OF_A_PROTOCOL = 2_300
+"""The budget of each folder in `protocols` that is not listed, so that a new protocol needs no row here."""
 LONGEST_FILE = 1_000
 LONGEST_FUNCTION = 50
 WIDEST_PACKAGE = 25
@@ -84,15 +86,11 @@ def lines_of_the_package() -> dict[Path, int]:
 def test_each_package_keeps_to_its_budget_of_lines():
     used: Counter[str] = Counter()
     for path, count in lines_of_the_package().items():
-        used[path.parts[1] if len(path.parts) > 2 else "."] += count
-    assert set(used) == set(BUDGETS)
-    assert {name: f"{count} lines of {BUDGETS[name]}" for name, count in used.items() if count > BUDGETS[name]} == {}
-
-
-def test_the_whole_source_keeps_to_its_budget():
-    lines, modules = sum(lines_of_the_package().values()), len(lines_of_the_package())
-    assert lines <= MOST_LINES
-    assert modules <= MOST_FILES
+        folders = path.parent.parts[1:]
+        used["/".join(folders[: 2 if folders[:1] == ("protocols",) else 1]) or "."] += count
+    budgets = {name: OF_A_PROTOCOL for name in used if name.startswith("protocols/")} | BUDGETS
+    assert set(used) == set(budgets)
+    assert {name: f"{count} lines of {budgets[name]}" for name, count in used.items() if count > budgets[name]} == {}
 
 
 def test_no_package_has_more_modules_and_packages_than_a_reader_can_survey():

@@ -19,7 +19,7 @@ from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.chapters import chapters
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.free.experiments import carry_out, typed
-from consensus_lab.scenarios.free.further_requests import requests_for
+from consensus_lab.scenarios.free.typed import requests_for
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site import laboratory

@@ -15,7 +15,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.serve.recordings.merging import merge
-from consensus_lab.zookeeper.serve.recordings.reading import read_recordings
+from consensus_lab.zookeeper.serve.recordings.recording import read_recordings
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.recovery import recover
 from tests.cli.test_commands import invoke

@@ -17,9 +17,8 @@ from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import figure, figure_files, file_stem, scenario_list
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.statechart import behaviour, class_named, statechart, transition_table, unreached
-from consensus_lab.site.tables import costs
+from consensus_lab.site.tables import costs, invariant_list
 from consensus_lab.site.tables.costs import cost_table, polynomial, written
-from consensus_lab.site.tables.invariants import invariant_list
 
 pytestmark = pytest.mark.long
 

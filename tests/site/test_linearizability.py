@@ -5,7 +5,7 @@ import re
 import pytest
 
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.tables.invariants import history_figure
+from consensus_lab.site.tables import history_figure
 
 pytestmark = pytest.mark.long
 

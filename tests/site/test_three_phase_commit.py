@@ -5,7 +5,7 @@ import pytest
 from consensus_lab.analysis.concurrency_sets import structure
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.pages import expand
-from consensus_lab.site.tables.concurrency import concurrency_table
+from consensus_lab.site.tables import concurrency_table
 
 pytestmark = pytest.mark.long
 

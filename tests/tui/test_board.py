@@ -15,12 +15,11 @@ from consensus_lab.scenarios.chapters import chapters
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.sim import Crash, Drop, Partition, WorldTrace
 from consensus_lab.tui.board import menus
-from consensus_lab.tui.board.compare import TwoBoards
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import Contents, about
-from consensus_lab.tui.comparison import beside
+from consensus_lab.tui.comparison import TwoBoards, beside
 from consensus_lab.tui.opening import of_record, open_session
 from consensus_lab.tui.saving import save
 from tests.tui.screens import scenario, session_of

@@ -15,12 +15,11 @@ from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.free.experiments import typed
 from consensus_lab.sim import Crash
 from consensus_lab.site.reference import cast_list
-from consensus_lab.tui.board.compare import TwoBoards
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.board.start import Contents
 from consensus_lab.tui.board.what_if import MENUS, settings
-from consensus_lab.tui.comparison import beside, partners
+from consensus_lab.tui.comparison import TwoBoards, beside, partners
 from consensus_lab.tui.opening import free_session, load_again, open_session
 from consensus_lab.tui.saving import save_as_text
 from consensus_lab.tui.screens.catalogue import catalogue

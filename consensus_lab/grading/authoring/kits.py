@@ -26,59 +26,18 @@ WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, s
 EXTRA = re.compile(r";.*\bextra\b")
 REQUIRED = re.compile(r"^Requires-Dist: (?!.*;.*\bextra\b).*\n", re.MULTILINE)
 OLDEST_PYTHON = 11  # of Python 3
-SETUP = """\
-#!/usr/bin/env bash
-# Runs once, when Gradescope builds the image. consensus_lab needs Python 3.11 or newer, which 22.04 must install.
-set -eu
-apt-get update
-python=$(command -v python3.13 || command -v python3.12 || command -v python3.11 || true)
-if [ -z "$python" ]; then
-    apt-get install -y python3.11
-    python=$(command -v python3.11)
-fi
-apt-get install -y "$(basename "$python")-venv"
-"$python" -m venv /autograder/venv
-/autograder/venv/bin/python -m pip install -r /autograder/source/requirements.txt
-chmod -R a+rX /autograder/venv /autograder/source # submissions run as nobody; the grader closes the hidden tests
-"""
-RUN = """\
-#!/usr/bin/env bash
-# Runs for each submission. AUTOGRADER is set only to try this elsewhere.
-home=${{AUTOGRADER:-/autograder}}
-export PYTHONPATH="$home/source"
-exec "${{PYTHON:-$home/venv/bin/python}}" -P -m consensus_lab.grading.autograder "$home" {lesson}
-"""
-WORKFLOW = """\
-# Grades each push. The job fails until all exercises pass, and its summary shows the marks.
-name: Autograding Tests
-on: [push, workflow_dispatch]
-permissions:
-  contents: read
-jobs:
-  run-autograding-tests:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.12"
-      - name: Install
-        run: python -m pip install "{package}"
-      - name: Grade
-        run: |
-          status=0
-          consensus-lab grade exercise.py --strict > "$RUNNER_TEMP/marks.txt" || status=$?
-          sed 's/^/    /' "$RUNNER_TEMP/marks.txt" | tee -a "$GITHUB_STEP_SUMMARY"
-          exit $status
-"""
+
+
+def _template(name: str) -> str:
+    return Path(__file__).with_name("templates").joinpath(name).read_text("utf-8")
 
 
 def gradescope_zip(lesson: Lesson, hidden: Path | None = None) -> bytes:
     """An autograder to upload to Gradescope. `hidden`: more tests, which count, too."""
     whole = io.BytesIO()
     with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as kit:
-        _add(kit, "setup.sh", SETUP, executable=True)
-        _add(kit, "run_autograder", RUN.format(lesson=lesson.name), executable=True)
+        _add(kit, "setup.sh", _template("setup.sh"), executable=True)
+        _add(kit, "run_autograder", _template("run_autograder.sh").replace("@LESSON@", lesson.name), executable=True)
         _add(kit, "requirements.txt", "\n".join(requirements()) + "\n")
         if hidden is not None:
             _add(kit, "hidden_tests.py", read_text(hidden, errors="replace"))
@@ -177,7 +136,7 @@ def github_repository(lesson: Lesson, folder: Path, package: str | None = None) 
     if package is None:
         package = f".github/{WHEEL}"
         (folder / package).write_bytes(wheel(lesson))
-    workflow.write_text(WORKFLOW.format(package=package), encoding="utf-8")
+    workflow.write_text(_template("workflow.yml").replace("@PACKAGE@", package), encoding="utf-8")
     (folder / ".gitignore").write_text(".consensus-lab/\n__pycache__/\n", encoding="utf-8")
     for name in lesson.files:
         shutil.copyfile(lesson.folder / name, folder / name)

@@ -6,10 +6,11 @@ knows nothing of protocols.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
 from consensus_lab.board.deck import Deck, Telling, telling_of
@@ -22,9 +23,10 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.free.boards import free_board, free_boards
+from consensus_lab.scenarios.catalogue import protocol, recast
+from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, variants
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
-from consensus_lab.scenarios.free.further_requests import picker_after, requests_for
+from consensus_lab.scenarios.free.typed import picker_after, requests_for
 from consensus_lab.scenarios.saved_scenario import scenario_text
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
@@ -36,8 +38,7 @@ from consensus_lab.sim.step_sentences import sentence
 from consensus_lab.site.browser.editable_rules import Editable, editable_rules, listed
 from consensus_lab.site.browser.edited_rules import Edits, failure_text, line_in_rule
 from consensus_lab.site.browser.offers import experiments_in, offers_in, settings_for
-from consensus_lab.site.browser.origins import Origin
-from consensus_lab.site.browser.schedules import search, usual_bound
+from consensus_lab.site.browser.schedules import cast_named, search, usual_bound
 
 MOST_STEPS = 20_000
 """Of one run. Each keeps its world, and a link takes them all again. player/links.js has the same limit."""
@@ -348,3 +349,39 @@ class Run:
 
 def written(step: WorldStep) -> Taken:
     return str(step.choice), step.now / MICROSECOND
+
+
+# -- origins -----------------------------------------------------------------------------------------------------------
+# How the cast of a run comes from that of its figure. A link says this, so none of it is trusted.
+
+OF_EXPERIMENTS = re.compile(r"(proposers|clients|late)=[0-9]|requests=none|unwilling=[\w+]{0,40}")
+"""All that an experiment sets. Other parameters could name a class, or ask for a million nodes."""
+
+
+class Origin(NamedTuple):
+    trial: str = ""  # the cast in which a search has found a counterexample
+    board: str = ""  # the board for that cast
+    claims: Sequence[str] = ()  # what the search has judged, which may be more than the cast promises
+    fresh: bool = False  # started anew, with these nodes and variants
+    nodes: int | None = None
+    variants: Sequence[str] = ()
+    changes: Mapping[str, str] = {}  # by experiments since then
+
+    def scenario(self, story: Performance) -> Scenario:
+        """The story's scenario with the cast of this run. Raises BadInput."""
+        made = story.scenario
+        unknown = [each for each in self.variants if each not in variants(anew(made.cast).cast)]
+        unknown += [each for each in map("=".join, self.changes.items()) if not OF_EXPERIMENTS.fullmatch(each)]
+        if unknown:
+            raise BadInput(tr("This board has no setting {setting}.", setting=unknown[0][:40]))
+        if self.trial:
+            made = Scenario(tr("A run with your rules"), cast_named(story, self.trial), made.script, board=self.board)
+        elif self.fresh:
+            made = anew(made.cast, self.nodes, [each.partition("=")[::2] for each in self.variants])
+        cast = recast(made.cast, self.changes).claiming(*made.cast.invariants) if self.changes else made.cast
+        if self.claims:
+            known = {
+                each.name: each for each in (*getattr(protocol(cast.protocol), "INVARIANTS", ()), *cast.invariants)
+            }
+            cast = cast.claiming(*(known[name] for name in self.claims if name in known))
+        return replace(made, cast=cast)

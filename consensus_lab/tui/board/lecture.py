@@ -15,11 +15,9 @@ from textual.screen import ModalScreen
 from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import Run, runs_of
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.board.canvas import Canvas
-from consensus_lab.tui.board.compare import TwoBoards
 from consensus_lab.tui.board.keys import LECTURE_GROUPS
-from consensus_lab.tui.board.sheet import MARGIN, Sheet
-from consensus_lab.tui.comparison import Comparison
+from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet
+from consensus_lab.tui.comparison import Comparison, TwoBoards
 from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import free_session, of_performance
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes

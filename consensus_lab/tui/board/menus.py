@@ -14,7 +14,7 @@ from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.free.experiments import Experiment, submitted
-from consensus_lab.scenarios.free.further_requests import requests_for
+from consensus_lab.scenarios.free.typed import requests_for
 from consensus_lab.sim import (
     Choice,
     Crash,

@@ -15,13 +15,12 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, HealAll
-from consensus_lab.tui.board.canvas import Canvas, tone_style
 from consensus_lab.tui.board.keys import GROUPS, bindings
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.board.menus import Menu, Offer, Pressed, of_arrow, of_node
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
-from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.board.sheet import Canvas, Sheet, tone_style
 from consensus_lab.tui.board.what_if import MENUS, Line
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.help import HelpDialog

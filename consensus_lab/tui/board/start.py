@@ -12,9 +12,8 @@ from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.tui.board.canvas import Canvas
 from consensus_lab.tui.board.keys import START_GROUPS
-from consensus_lab.tui.board.sheet import MARGIN, Sheet
+from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.screens.catalogue import about, catalogue

@@ -29,9 +29,8 @@ from consensus_lab.zookeeper.serve.errors import ListenError
 from consensus_lab.zookeeper.serve.log import LOG, Complaints
 from consensus_lab.zookeeper.serve.monitoring.java_text import socket_address
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
-from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5
-from consensus_lab.zookeeper.serve.security.tls import subject_of
+from consensus_lab.zookeeper.serve.security.tls import UnifiedPort, listening_sockets, subject_of
 from consensus_lab.zookeeper.wire.framing import REPLY
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 

@@ -21,7 +21,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.faults.arguments import FaultError
+    from consensus_lab.zookeeper.serve.faults.reports import FaultError
     from consensus_lab.zookeeper.testing.answers_report import LostAnswerError, NotTriedWarning, Tried
     from consensus_lab.zookeeper.testing.servers import Ensemble, Server
 

@@ -13,10 +13,16 @@ from typing import TYPE_CHECKING, Self
 from weakref import WeakSet
 
 from consensus_lab.net.ports import HOST
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, server_of, sides_of
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import BACKOFF, EVERY, LONGEST_PAUSE, SYSTEM, Control, looks
-from consensus_lab.zookeeper.serve.faults.reports import Advanced, LostAnswer, SessionInfo
+from consensus_lab.zookeeper.serve.faults.reports import (
+    Advanced,
+    FaultError,
+    LostAnswer,
+    SessionInfo,
+    server_of,
+    sides_of,
+)
 from consensus_lab.zookeeper.testing import real_clock
 from consensus_lab.zookeeper.testing.answers_report import Tried
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN

@@ -36,9 +36,15 @@ from consensus_lab.zookeeper.serve.ensemble.network import (
 )
 from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.log import Complaints
-from consensus_lab.zookeeper.serve.security.port_unification import HANDSHAKE, peek
 from consensus_lab.zookeeper.serve.security.sasl import DigestMd5, read_login, read_users
-from consensus_lab.zookeeper.serve.security.tls import NewestContext, accepting_context, new_context, with_servers
+from consensus_lab.zookeeper.serve.security.tls import (
+    HANDSHAKE,
+    NewestContext,
+    accepting_context,
+    new_context,
+    peek,
+    with_servers,
+)
 from consensus_lab.zookeeper.wire.digest_md5 import DigestMd5Client, SaslError
 
 PROVE_WITHIN = 10.0  # seconds for the certificate and the passwords

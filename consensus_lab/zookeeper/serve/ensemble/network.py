@@ -20,8 +20,7 @@ from consensus_lab.zookeeper.quorum.messages import PeerError
 from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError
 from consensus_lab.zookeeper.serve.log import LOG, Complaints
-from consensus_lab.zookeeper.serve.security.port_unification import listening_sockets
-from consensus_lab.zookeeper.serve.security.tls import reason_of
+from consensus_lab.zookeeper.serve.security.tls import listening_sockets, reason_of
 
 # -- callers that have not yet said who they are -----------------------------------------------------------------------
 # Anybody may call. So a caller has a fixed time for everything up to its introduction, TLS and passwords included; one

@@ -17,14 +17,14 @@ from pathlib import Path
 from time import monotonic
 from typing import Any
 
-from consensus_lab.zookeeper.serve.faults import arguments
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError
+from consensus_lab.zookeeper.serve.faults import reports
 from consensus_lab.zookeeper.serve.faults.child import PATIENCE, Child, Down
 from consensus_lab.zookeeper.serve.faults.reports import (
     LEADING,
     RETURN_WITHIN,
     SERVING,
     Advanced,
+    FaultError,
     LostAnswer,
     SessionInfo,
     State,
@@ -83,7 +83,7 @@ class Looking:
                 if session in each.ephemerals:
                     return each.id
             raise FaultError(f"{session} is not an ephemeral node; `sessions` lists them")
-        id = arguments.session_of(session)
+        id = reports.session_of(session)
         return self._find(id).id if self.has_quorum() else id
 
     def _find(self, id: int) -> SessionInfo:
@@ -295,7 +295,7 @@ class Control(Looking):
         With a path or an operation, only such a request counts, or a multi with such a part. The path is the one that
         the server gets: with the client's chroot, and for a sequential node without its number.
         """
-        chosen = arguments.path_of(path), arguments.operation_of(operation)
+        chosen = reports.path_of(path), reports.operation_of(operation)
         with self._lock:
             token = next(self._tokens)
             FileIO(token, "w").close()
@@ -309,7 +309,7 @@ class Control(Looking):
         The sessions of all others grow older, and expire if their timeout is over. Then the TTL nodes and containers
         that are due are deleted, also those that become empty by that. Only a leader can do all that.
         """
-        ms = arguments.milliseconds_of(seconds)
+        ms = reports.milliseconds_of(seconds)
         with self._lock:
             self.demand_quorum("time cannot end a session or a node")
             if any(ms >= state.patience * 1000 for state in self.states().values()):
@@ -369,7 +369,7 @@ class Control(Looking):
 
         The servers that no group names form one more. Clients still reach every server.
         """
-        sides = arguments.sides_of(groups, self.children)
+        sides = reports.sides_of(groups, self.children)
         with self._changing():
             self.sides = sides
             self.switch()
@@ -392,7 +392,7 @@ class Control(Looking):
     def let_in(self, session: object) -> None:
         """Let one client that was cut off by its session connect again. The session may have ended meanwhile."""
         is_path = isinstance(session, str) and session.startswith("/")
-        id = self.id_of(session) if is_path else arguments.session_of(session)
+        id = self.id_of(session) if is_path else reports.session_of(session)
         with self._lock:
             if id in self.children and id not in self.switches.cut_off:
                 raise FaultError(f"{id} is a server, and not a session; heal without an argument ends a partition")
@@ -490,4 +490,4 @@ class Control(Looking):
                 )
 
     def _child(self, server: object) -> Child:
-        return self.children[arguments.server_of(server, self.children)]
+        return self.children[reports.server_of(server, self.children)]

@@ -6,10 +6,9 @@ import re
 from collections.abc import Sequence
 
 from consensus_lab.language.escaping import shortened
-from consensus_lab.zookeeper.serve.faults import arguments
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError
+from consensus_lab.zookeeper.serve.faults import reports
 from consensus_lab.zookeeper.serve.faults.control import Control
-from consensus_lab.zookeeper.serve.faults.reports import LostAnswer, SessionInfo
+from consensus_lab.zookeeper.serve.faults.reports import FaultError, LostAnswer, SessionInfo
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 FAULT_WORDS = {
@@ -71,7 +70,7 @@ class TypedFaults:
         groups = [group.replace(",", " ").split() for group in re.split(r"[|/]", " ".join(rest))]
         if not rest:
             raise FaultError("partition needs servers, as in: partition leader, or: partition 1 | 2 3")
-        sides = arguments.sides_of([[self._server(each) for each in group] for group in groups], self._control.children)
+        sides = reports.sides_of([[self._server(each) for each in group] for group in groups], self._control.children)
         sides.remove(max(reversed(sides), key=len))
         return self._split(sides)
 
@@ -122,7 +121,7 @@ class TypedFaults:
     def _server(self, word: str) -> int:
         if word == "leader":
             raise FaultError(NO_LEADER)
-        return arguments.server_of(int(word) if re.fullmatch("[0-9]{1,9}", word) else word, self._control.children)
+        return reports.server_of(int(word) if re.fullmatch("[0-9]{1,9}", word) else word, self._control.children)
 
     # -- clients -------------------------------------------------------------------------------------------------------
 
@@ -151,7 +150,7 @@ class TypedFaults:
         paths, operations = ([word for word in rest if word.startswith("/") == so] for so in (True, False))
         if len(paths) > 1 or len(operations) > 1:
             raise FaultError("lose takes at most one operation and one path, as in: lose set /counter")
-        path, operation = next(iter(paths), None), arguments.operation_of(next(iter(operations), None))
+        path, operation = next(iter(paths), None), reports.operation_of(next(iter(operations), None))
         self._control.lose_next_answer(path, operation)
         return f"the next {request(path, operation)} will be carried out, and its answer will be lost"
 

@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from consensus_lab.zookeeper.serve.configuration.settings import listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError
-from consensus_lab.zookeeper.serve.security.port_unification import UnifiedPort, listening_sockets
+from consensus_lab.zookeeper.serve.security.tls import UnifiedPort, listening_sockets
 
 BACKLOG = 100
 LONGEST_HEAD = 16 * 1024  # bytes

@@ -15,7 +15,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import hire_janitor
 from consensus_lab.sim import WorldStep
 from consensus_lab.zookeeper.serve.recordings.merging import Merging
-from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Entry, read_line, read_recordings
+from consensus_lab.zookeeper.serve.recordings.recording import ENDS, Entry, read_line, read_recordings
 from consensus_lab.zookeeper.serve.recordings.znodes import tree_board
 
 PREFIX = "consensus-lab-zk-"

@@ -35,7 +35,7 @@ from consensus_lab.sim.choice import Choice
 from consensus_lab.sim.faults import Crash, Recover, Reset
 from consensus_lab.sim.moves import Deliver, Fire, Submit, Sync
 from consensus_lab.sim.network import Envelope
-from consensus_lab.zookeeper.serve.recordings.reading import ENDS, Entry, sid_of
+from consensus_lab.zookeeper.serve.recordings.recording import ENDS, Entry, sid_of
 
 MOST_STEPS = 50_000
 TOGETHER = 2_000_000  # microseconds within which all servers of an ensemble are shut down

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.zookeeper.serve.recordings.merging import merge
-from consensus_lab.zookeeper.serve.recordings.reading import read_line, read_recordings
+from consensus_lab.zookeeper.serve.recordings.recording import read_line, read_recordings
 from consensus_lab.zookeeper.serve.recordings.znodes import Znode, changes_of, tree_board, znodes_after
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import CloseSessionTxn, CreateTxn, DeleteTxn, SetDataTxn

@@ -17,7 +17,7 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.zookeeper.serve.recordings import following
 from consensus_lab.zookeeper.serve.recordings.following import Following, newest_ensemble
 from consensus_lab.zookeeper.serve.recordings.merging import merge
-from consensus_lab.zookeeper.serve.recordings.reading import Entry, read_line, read_recordings
+from consensus_lab.zookeeper.serve.recordings.recording import Entry, read_line, read_recordings
 
 RECORDED = sorted((Path(__file__).parent / "recorded").glob("server*.jsonl"))
 """Of three servers: n2 led, was killed, and came back when n3 led. A client wrote at n3, and then elsewhere."""

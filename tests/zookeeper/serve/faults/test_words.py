@@ -11,7 +11,7 @@ from prompt_toolkit.application import create_app_session
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
-from consensus_lab.zookeeper.serve.faults.arguments import FaultError, milliseconds_of, session_of
+from consensus_lab.zookeeper.serve.faults.reports import FaultError, milliseconds_of, session_of
 from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt
