@@ -16,6 +16,7 @@ from consensus_lab.grading.difference_from_library import without_the_answer
 from consensus_lab.grading.judged import summed
 from consensus_lab.language.sentences import tr
 
+LONGEST_VALUE = 60
 VERSION = 1
 LENT = (
     "no points: the library's own rule was used here. The rule of this exercise is deleted, calls the library's rule, "
@@ -341,3 +342,11 @@ FORMATS: dict[str, Callable[[Report], str]] = {
     "junit": junit,
     "classroom": classroom,
 }
+
+
+def brief(value: object) -> str:
+    """A value as Python writes it, short enough for a sentence. A set is sorted, so that it always reads the same."""
+    if isinstance(value, bytes | bytearray) and len(value) > LONGEST_VALUE // 4:
+        return tr("{start}... ({count} bytes)", start=repr(bytes(value[:8])), count=len(value))
+    text = f"{{{', '.join(sorted(map(repr, value)))}}}" if value and isinstance(value, set | frozenset) else repr(value)
+    return text if len(text) <= LONGEST_VALUE else f"{text[: LONGEST_VALUE - 1]}…"

@@ -12,7 +12,7 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from consensus_lab.board.sentences import of_faults
-from consensus_lab.grading.promises.recipes.run import METHODS, READS, WRITES, brief
+from consensus_lab.grading import reports
 from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
@@ -26,6 +26,25 @@ from consensus_lab.zookeeper.simulation.cast import SERVER
 
 LAST_LINES, EARLIER_CAUSES, MOST_NODES, MOST_NAMES = 12, 6, 6, 4
 SHOWN_ON_ARRIVAL = (m.Event, m.Written, m.AddWatch, m.SetWatches, m.Auth, m.SetAcl, m.GetAcl, m.Sync, m.CloseSession)
+METHODS = {
+    m.Create: "create",
+    m.Delete: "delete",
+    m.SetData: "set",
+    m.Multi: "transaction",
+    m.GetData: "get",
+    m.Exists: "exists",
+    m.GetChildren: "get_children",
+}
+"""What the handouts call the requests."""
+WRITES = (m.Create, m.Delete, m.SetData, m.Multi)
+READS = (m.GetData, m.Exists, m.GetChildren)
+
+
+def brief(value: object) -> str:
+    """A value for a sentence. Long data shows both of its ends, because that is where similar data differs."""
+    if isinstance(value, bytes) and len(value) > 12:
+        return tr("{start}...{end} ({count} bytes)", start=repr(value[:4]), end=repr(value[-4:]), count=len(value))
+    return reports.brief(value)
 
 
 class RunLine(NamedTuple):

@@ -44,9 +44,6 @@ def protocols() -> tuple[str, ...]:
     return tuple(built_in())
 
 
-LADDER = protocols()
-
-
 def all_protocols() -> tuple[str, ...]:
     """The protocols of the course, and those of other installed packages."""
     return (*protocols(), *offered(PROTOCOLS))

@@ -103,7 +103,8 @@ def test_no_modules_import_each_other_in_a_circle():
     """Also not inside of functions. Annotations do not count: a part may name the type of the whole that holds it."""
     graph = grimp.build_graph("consensus_lab", exclude_type_checking_imports=True, cache_dir=None)
     imports = networkx.DiGraph({module: graph.find_modules_directly_imported_by(module) for module in graph.modules})
-    assert [sorted(part) for part in networkx.strongly_connected_components(imports) if len(part) > 1] == []
+    circles = [sorted(part) for part in networkx.strongly_connected_components(imports) if len(part) > 1]
+    assert not circles, circles
 
 
 def test_no_function_is_longer_than_a_screen():

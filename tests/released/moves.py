@@ -48,7 +48,7 @@ def definitions(module: str, source: str) -> Iterator[Definition]:
                 | ast.AsyncFunctionDef(name=name)
                 | ast.Assign(targets=[ast.Name(name)])
                 | ast.AnnAssign(target=ast.Name(name))
-            ) if not name.startswith("__"):
+            ) if name == "__getattr__" or not name.startswith("__"):
                 words = re.findall(r"\w+", " ".join(lines[node.lineno - 1 : node.end_lineno]))
                 yield Definition(module, name, frozenset(words) - {name})
 
@@ -79,6 +79,8 @@ def rows(old_sources: dict[str, str], new_sources: dict[str, str]) -> dict[str, 
             found_again = [match for name, match in now.items() if name != "__doc__" or len(now) == 1]
             places = Counter(match.module for match in found_again for _ in (match.name, *match.words))
             home = found[module] = places.most_common(1)[0][0] if places else nearest_package(module, new)
+        elif "__getattr__" in new[module]:
+            continue  # it answers for its missing names itself, so no row would be read
         for name, match in now.items():
             if not name.startswith("_") and (match.module, match.name) != (home, name):
                 found[f"{module}:{name}"] = f"{match.module}:{match.name}"

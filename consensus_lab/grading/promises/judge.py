@@ -50,7 +50,8 @@ from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Ref
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.smallest import Failed, Plan, smallest
-from consensus_lab.grading.promises.trial import Broken, Trial, brief
+from consensus_lab.grading.promises.trial import Broken, Trial
+from consensus_lab.grading.reports import brief
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr

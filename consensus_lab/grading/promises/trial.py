@@ -24,6 +24,7 @@ from consensus_lab.grading.findings import (
     rule_that_raised,
 )
 from consensus_lab.grading.promises.common_errors import with_advice
+from consensus_lab.grading.reports import brief
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
@@ -36,8 +37,6 @@ from consensus_lab.sim.printing import Printed
 from consensus_lab.sim.trace_files import command
 
 T = TypeVar("T")
-LONGEST = 60
-"""Characters of a value in a sentence."""
 MOST_IN_A_SENTENCE, LONGEST_STEPS = 4, 130
 """With more steps or characters than these, the first sentence has only the last, and all are listed under it."""
 
@@ -201,14 +200,6 @@ class Trial:
 @cache
 def _indices(count: int) -> SearchStrategy[int]:
     return sampled_from(range(count))
-
-
-def brief(value: object) -> str:
-    """A value as Python writes it, short enough for a sentence. A set is sorted, so that it always reads the same."""
-    if isinstance(value, bytes | bytearray) and len(value) > LONGEST // 4:
-        return tr("{start}... ({count} bytes)", start=repr(bytes(value[:8])), count=len(value))
-    text = f"{{{', '.join(sorted(map(repr, value)))}}}" if value and isinstance(value, set | frozenset) else repr(value)
-    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
 
 
 def _counted(steps: list[str]) -> Iterator[str]:

@@ -5,15 +5,7 @@ from the trace.
 """
 
 from consensus_lab.scenarios.contrast.players import Player, is_own, own_player
-from consensus_lab.scenarios.contrast.players import players as _players
 from consensus_lab.scenarios.contrast.result import Result, perform, rows
 from consensus_lab.scenarios.contrast.script import ContrastScript, load_contrast, shipped
 
 __all__ = ["ContrastScript", "Player", "Result", "is_own", "load_contrast", "own_player", "perform", "rows", "shipped"]
-
-
-def __getattr__(name: str) -> tuple[Player, ...]:
-    """`PLAYERS` is made when it is asked for, because the modules that hold the players import this one."""
-    if name != "PLAYERS":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return tuple(_players())

@@ -1,4 +1,4 @@
-"""Lines of spans with the places that a click means: what the board's screens are made of. It needs no screen."""
+"""Lines of spans with the places that a click means: what the board's screens are made of."""
 
 from __future__ import annotations
 

@@ -9,16 +9,17 @@
 Each server is a process of its own, so a test's mocks, forks and event loops do not reach it. `servers` has what a test
 can do to it, `processes` starts and ends it, and `inside` is what runs in it.
 
-pytest imports this module in every run, so it imports the others only when they are used.
+pytest imports this module in every run, so it imports the others only when they are used. Only `unpatched` must be
+there before any test.
 """
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping
-from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
+
+from consensus_lab.zookeeper.testing.unpatched import real_files
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.faults.reports import FaultError
@@ -29,12 +30,10 @@ __all__ = ["Ensemble", "FaultError", "LostAnswerError", "NotTriedWarning", "Serv
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
-real_clock = partial(time.monotonic)
-"""Bound before any test can freeze the clock. freezegun would find the bare function here, and replace it."""
 
 PLACES = {
     "Ensemble": "testing.servers",
-    "FaultError": "serve.faults.arguments",
+    "FaultError": "serve.faults.reports",
     "LostAnswerError": "testing.answers_report",
     "NotTriedWarning": "testing.answers_report",
     "Server": "testing.servers",
@@ -47,8 +46,6 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
 
     The arguments are lines of zoo.cfg: `server(tickTime=500)`, or `server({"jute.maxbuffer": 4_000_000})`.
     """
-    from consensus_lab.zookeeper.testing.real_files import real_files
-
     with real_files():
         from consensus_lab.zookeeper.testing.processes import launched
 
@@ -60,8 +57,6 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
 
 def ensemble(settings: Mapping[str, object] | None = None, /, *, size: int = 3, **more: object) -> Ensemble:
     """Start servers with the numbers 1 to `size`, and wait until they have a leader. Otherwise like `server`."""
-    from consensus_lab.zookeeper.testing.real_files import real_files
-
     with real_files():
         from consensus_lab.zookeeper.testing.processes import check_size, launched
 

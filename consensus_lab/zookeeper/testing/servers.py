@@ -23,13 +23,12 @@ from consensus_lab.zookeeper.serve.faults.reports import (
     server_of,
     sides_of,
 )
-from consensus_lab.zookeeper.testing import real_clock
 from consensus_lab.zookeeper.testing.answers_report import Tried
 from consensus_lab.zookeeper.testing.inside import PORT_TAKEN
 from consensus_lab.zookeeper.testing.lost_answers import Errors, lose_each_answer
 from consensus_lab.zookeeper.testing.processes import Processes, settings_of
-from consensus_lab.zookeeper.testing.real_files import file_faker, real_files
 from consensus_lab.zookeeper.testing.relay import Relay
+from consensus_lab.zookeeper.testing.unpatched import file_faker, real_clock, real_files
 from consensus_lab.zookeeper.testing.user_run import Test, caller, last_session_of
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
 

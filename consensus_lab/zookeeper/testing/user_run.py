@@ -22,8 +22,8 @@ from typing import Any
 from weakref import WeakSet
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.testing import real_clock
 from consensus_lab.zookeeper.testing.causes import innermost
+from consensus_lab.zookeeper.testing.unpatched import real_clock
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 

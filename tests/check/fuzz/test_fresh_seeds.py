@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.check.fuzz import investigate, menu_of
-from consensus_lab.scenarios.catalogue import LADDER
+from consensus_lab.scenarios.catalogue import protocols
 from tests.check.fuzz.loads import aimless, usual_campaign
 
 pytestmark = pytest.mark.long
@@ -13,7 +13,7 @@ SEEDS = {aimless: 2_500, menu_of: 500}
 
 
 @pytest.mark.parametrize("menu", SEEDS, ids=["any node", "aimed"])
-@pytest.mark.parametrize("name", LADDER)
+@pytest.mark.parametrize("name", protocols())
 def test_the_reference_survives(name: str, menu, first_seed: int, amount) -> None:
     campaign = usual_campaign(name, menu)
     failure = campaign.run(range(first_seed, first_seed + amount(30, soak=SEEDS[menu])))

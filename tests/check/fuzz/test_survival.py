@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.check.fuzz import investigate
 from consensus_lab.check.fuzz.fault_profile import COUNTED
-from consensus_lab.scenarios.catalogue import LADDER
+from consensus_lab.scenarios.catalogue import protocols
 from tests.check.fuzz.loads import aimless, usual_campaign
 
 SEEDS = 300
@@ -22,7 +22,7 @@ VARIANTS = [("paxos", {"foresight": True}), ("copies", {"prefer": "availability"
 
 @pytest.mark.sample(every=2)
 @pytest.mark.long
-@pytest.mark.parametrize("name", LADDER)
+@pytest.mark.parametrize("name", protocols())
 def test_the_reference_survives(name: str) -> None:
     campaign = usual_campaign(name)
     failure = campaign.run(range(1, SEEDS + 1))

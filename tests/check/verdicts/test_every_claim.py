@@ -21,7 +21,7 @@ from consensus_lab.kernel.trace import header_for, read
 from consensus_lab.on_tcp.cluster import Aftermath
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
 from consensus_lab.protocols.transactions.invariants import released
-from consensus_lab.scenarios.catalogue import LADDER, protocol
+from consensus_lab.scenarios.catalogue import protocol, protocols
 from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import replay
 from consensus_lab.scenarios.script_runner import Stage
@@ -54,7 +54,7 @@ def test_every_claim_has_a_refuter() -> None:
     assert set(defined_claims()) - of_edits == {
         claim for cast in casts for claim in (*cast.invariants, *cast.eventually)
     }, "list a cast that breaks it under REFUTERS, in the module teaching of the protocol's folder"
-    usual = {name: protocol(name).cast() for name in LADDER}
+    usual = {name: protocol(name).cast() for name in protocols()}
     listed = {f"{name}-{claim.name}" for name, cast in usual.items() for claim in (*cast.invariants, *cast.eventually)}
     assert listed <= BY_NAME.keys()
 

@@ -22,7 +22,8 @@ from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.recipes.game import MOST_DEPTH, ClientMove, Game, is_plain
 from consensus_lab.grading.promises.recipes.promise import ODDITIES, Act, Dice, Promise, Race
 from consensus_lab.grading.promises.recipes.report import is_final, note_class, refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, Run, Step
+from consensus_lab.grading.promises.recipes.run import Run, Step
+from consensus_lab.grading.zookeeper_run import READS, WRITES
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper.simulation.called import CalledClient

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Promise
-from consensus_lab.grading.promises.recipes.run import WRITES, Change, RecipeCall, Run, Step
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Step
+from consensus_lab.grading.zookeeper_run import WRITES
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import SessionExpiredError

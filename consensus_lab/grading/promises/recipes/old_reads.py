@@ -11,8 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.promises.recipes.run import METHODS, WRITES, RecipeCall, Run, Step
+from consensus_lab.grading.promises.recipes.run import RecipeCall, Run, Step
 from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.grading.zookeeper_run import METHODS, WRITES
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.called import Caller
 

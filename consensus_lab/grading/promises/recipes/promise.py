@@ -14,8 +14,9 @@ from random import Random
 from typing import Any, ClassVar, NamedTuple, TypeVar
 
 from consensus_lab.grading.promises.pools import DATA, EDGES, WORDS
-from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, brief
+from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run
 from consensus_lab.grading.promises.trial import Broken
+from consensus_lab.grading.zookeeper_run import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.called import Caller

@@ -13,7 +13,7 @@ from enum import Enum
 from functools import partial
 from typing import Any, NamedTuple
 
-from consensus_lab.grading.promises import trial
+from consensus_lab.grading.zookeeper_run import METHODS, brief
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.cnxn import ENDED
@@ -22,29 +22,10 @@ from consensus_lab.zookeeper.simulation.called import CalledClient, Caller, Unor
 from consensus_lab.zookeeper.simulation.cast import SERVER
 from consensus_lab.zookeeper.simulation.live_server import Received
 
-METHODS = {
-    m.Create: "create",
-    m.Delete: "delete",
-    m.SetData: "set",
-    m.Multi: "transaction",
-    m.GetData: "get",
-    m.Exists: "exists",
-    m.GetChildren: "get_children",
-}
-"""What the handouts call the requests."""
-WRITES = (m.Create, m.Delete, m.SetData, m.Multi)
-READS = (m.GetData, m.Exists, m.GetChildren)
 OF_THE_LIBRARY = (m.Connect, m.SetWatches)
 """What the client sends by itself after a lost connection."""
 MOST_NAPS = 20
 """A client that sleeps so often in a row, and sends nothing, counts as waiting until it hears something."""
-
-
-def brief(value: object) -> str:
-    """A value for a sentence. Long data shows both of its ends, because that is where similar data differs."""
-    if isinstance(value, bytes) and len(value) > 12:
-        return tr("{start}...{end} ({count} bytes)", start=repr(value[:4]), end=repr(value[-4:]), count=len(value))
-    return trial.brief(value)
 
 
 class Step(Enum):

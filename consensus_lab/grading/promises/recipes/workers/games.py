@@ -19,7 +19,7 @@ from consensus_lab.grading.promises.recipes.adversary import always_lost, first_
 from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice
 from consensus_lab.grading.promises.recipes.report import Replay, Retold, refute
-from consensus_lab.grading.promises.recipes.run import READS, WRITES, RecipeCall, Run, Step
+from consensus_lab.grading.promises.recipes.run import RecipeCall, Run, Step
 from consensus_lab.grading.promises.recipes.workers.promises import (
     COUNT,
     ECHO,
@@ -35,7 +35,7 @@ from consensus_lab.grading.promises.recipes.workers.promises import (
     process_of,
     running,
 )
-from consensus_lab.grading.zookeeper_run import changes, fault_in, paths_of, request_in, watches_of
+from consensus_lab.grading.zookeeper_run import READS, WRITES, changes, fault_in, paths_of, request_in, watches_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, World, WorldStep
 from consensus_lab.zookeeper.simulation import messages as m

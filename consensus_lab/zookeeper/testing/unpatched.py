@@ -1,13 +1,18 @@
-"""The servers' folder is on the real disk, also in a test that uses pyfakefs."""
+"""The real clock and the real disk, also in a test that uses freezegun or pyfakefs."""
 
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 __tracebackhide__ = True
+
+real_clock = partial(time.monotonic)
+"""Bound before any test can freeze the clock. freezegun would find the bare function here, and replace it."""
 
 
 def file_faker() -> Any:
