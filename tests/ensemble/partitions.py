@@ -22,13 +22,14 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.check.linearizability import HistoryRuling, Recorder, judge
 from consensus_lab.check.linearizability.models import Znodes
-from tests.ensemble.servers import OURS, PAUSE, Ensemble
+from tests.ensemble.servers import OURS, Ensemble
 from tests.patience import PATIENCE, until
 
 SERVERS = range(1, 6)
 ADDRESS = "10.77.0.{sid}"
 Pairs = set[tuple[int, int]]
 WRITE_EVERY = 0.02  # seconds
+PAUSE = 12.0  # seconds: longer than servers wait for each other
 
 
 def between(*groups: set[int]) -> Pairs:

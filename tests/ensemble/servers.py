@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -23,7 +24,7 @@ OURS, APACHE = "o", "a"
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
-PAUSE = 12.0  # seconds: longer than the others wait
+TICK = 2.0  # seconds, as in LINES
 
 
 @dataclass
@@ -111,7 +112,8 @@ class Ensemble:
     def pause(self, sid: int) -> None:
         """Let it stand still until the others have given it up."""
         self.running[sid].send_signal(signal.SIGSTOP)
-        time.sleep(PAUSE)
+        limit = re.findall(r"syncLimit=(\d+)", "\n".join([*LINES, self.more]))[-1]
+        time.sleep((int(limit) + 1) * TICK)
         self.running[sid].send_signal(signal.SIGCONT)
 
     def stop(self) -> None:

@@ -65,11 +65,6 @@ def test_servers_meet_by_sasl(tmp_path: Path, kinds: str) -> None:
         assert_works(servers)
 
 
-def test_servers_meet_by_tls_and_sasl(tmp_path: Path) -> None:
-    with ensemble(tmp_path, "ooo", f"{tls(tmp_path / 'stores')}\n{sasl(tmp_path)}") as servers:
-        assert_works(servers)
-
-
 def refused(servers: Ensemble, sid: int, settings: str, sentence: str) -> None:
     """A server with other settings stays alone, and the others say why."""
     servers.end(sid)
@@ -86,9 +81,11 @@ def test_a_server_without_the_right_certificate_stays_out(tmp_path: Path) -> Non
         refused(servers, 2, "", "wrong version number")
 
 
-def test_a_server_without_the_right_password_stays_out(tmp_path: Path) -> None:
-    with ensemble(tmp_path, "ooo", sasl(tmp_path)) as servers:
-        refused(servers, 1, sasl(tmp_path, "guess"), "wrong password for 'member'")
+def test_servers_meet_by_tls_and_sasl_and_one_without_the_right_password_stays_out(tmp_path: Path) -> None:
+    with_tls = tls(tmp_path / "stores")
+    with ensemble(tmp_path, "ooo", f"{with_tls}\n{sasl(tmp_path)}") as servers:
+        assert_works(servers)
+        refused(servers, 1, f"{with_tls}\n{sasl(tmp_path, 'guess')}", "wrong password for 'member'")
 
 
 def go_through(servers: Ensemble, rounds: list[str]) -> None:

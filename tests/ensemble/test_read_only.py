@@ -7,9 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from kazoo.client import KazooClient, KeeperState
+from kazoo.client import KeeperState
 from kazoo.exceptions import NotReadOnlyCallError
-from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.zookeeper.client import KeeperState as State
 from consensus_lab.zookeeper.client import Watcher, again
@@ -22,7 +21,7 @@ from tests.patience import PATIENCE, until
 from tests.ports import free_ports
 from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import serving
-from tests.zookeeper.serve.wire import four_letters
+from tests.zookeeper.serve.wire import Closed, Wire, four_letters
 
 pytestmark = pytest.mark.long
 
@@ -47,6 +46,7 @@ def test_reads_go_on_and_writes_wait_for_a_quorum(cut_off: Ensemble) -> None:
     for word in ("srvr", "stat"):
         told = four_letters(cut_off.clients[1], word).splitlines()
         assert told[1] == "READ-ONLY mode; serving only read-only clients"
+    assert_refuses_a_client_that_wants_to_write(cut_off.clients[1])
     with client(cut_off.hosts, read_only=True) as reader:
         assert reader.client_state == KeeperState.CONNECTED_RO
         assert reader.get("/known")[0] == b"before"
@@ -59,12 +59,9 @@ def test_reads_go_on_and_writes_wait_for_a_quorum(cut_off: Ensemble) -> None:
         reader.retry(reader.create, "/new")
 
 
-@pytest.mark.sample(every=2)
-def test_a_client_that_wants_to_write_is_not_taken(cut_off: Ensemble) -> None:
-    strict = KazooClient(f"127.0.0.1:{cut_off.clients[1]}")
-    with pytest.raises(KazooTimeoutError):
-        strict.start(timeout=3)
-    strict.close()
+def assert_refuses_a_client_that_wants_to_write(port: int) -> None:
+    with Wire(port) as strict, pytest.raises(Closed):
+        strict.connect()
 
 
 def test_a_client_reads_in_a_new_session_until_there_is_a_quorum(tmp_path: Path) -> None:

@@ -21,5 +21,5 @@ def test_nothing_acknowledged_is_lost(tmp_path: Path, kinds: str, amount) -> Non
         needs("java")
         if not JAR.exists():
             missing("needs Apache ZooKeeper: apt install zookeeper")
-    with ensemble(tmp_path, kinds) as servers:
+    with ensemble(tmp_path, kinds, f"syncLimit={amount(2, soak=5)}") as servers:
         assert play(servers, rounds=amount(4, soak=24)) > 4

@@ -186,8 +186,8 @@ def test_a_client_that_was_kept_away_for_long_gets_longer_to_come_back(zookeeper
     def pause(seconds):
         may_return.wait(PATIENCE)
 
-    def looks(seconds):
-        for number, _ in enumerate(control.looks(seconds)):
+    def looks(seconds, real=control.looks):
+        for number, _ in enumerate(real(seconds)):
             yield may_return.set() if number else None
 
     monkeypatch.setattr(KazooRetry, "__init__", partialmethod(KazooRetry.__init__, sleep_func=pause))
