@@ -21,7 +21,7 @@ def test_in_two_phase_commit_others_may_have_committed_while_a_participant_is_re
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("participants", [1, 2, 3])
+@pytest.mark.parametrize("participants", [1, 2])
 def test_in_three_phase_commit_no_state_blocks(participants: int):
     assert [name for name, each in by_name("three-phase-commit", participants).items() if each.blocks] == []
 

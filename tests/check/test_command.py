@@ -102,8 +102,8 @@ def test_the_live_line_has_states_speed_depth_frontier_and_memory() -> None:
 
 
 @pytest.mark.long
-def test_the_trail_does_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
-    found = {searched(tmp_path, seed) for seed in ("1", "2", "3")}
+def test_the_trail_does_not_depend_on_the_hash_seed(tmp_path: Path, amount) -> None:
+    found = {searched(tmp_path, str(seed + 1)) for seed in range(amount(2, soak=3))}
     assert len(found) == 1
     assert "# AC1 (all decisions are the same)" in found.pop()
 

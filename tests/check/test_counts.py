@@ -25,7 +25,7 @@ def counts_of(progress: Progress) -> tuple[int, int, int]:
     return progress.distinct, progress.generated, progress.depth
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("python-3", "python-5", "numpy-4", "numpy-6")
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [
@@ -73,7 +73,7 @@ def nothing(process: Process) -> None:
         pytest.param(single_copy.cast(2, 1), (93, 121, 9), id="single-copy-register.rs"),
         pytest.param(abd.cast(2, 2), (544, 875, 25), id="linearizable-register.rs"),
         pytest.param(paxos.cast(2), (16_668, 32_971, 21), id="paxos.rs"),
-        pytest.param(paxos.cast(3), (1_194_428, 2_420_477, 28), id="paxos.rs with 3 clients"),
+        pytest.param(paxos.cast(3), (1_194_428, 2_420_477, 28), id="paxos.rs with 3 clients", marks=pytest.mark.soak),
     ],
 )
 def test_examples_of_stateright(cast: Cast, counts: tuple[int, int, int]) -> None:

@@ -51,7 +51,7 @@ def test_walks_come_to_nothing_that_a_search_leaves_out(cast: Cast, bound: dict[
     assert views(exploration.walking(walks=200)) <= views(exploration)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("single-copy", "two-phase commit, a loss", "two-phase commit, a crash, a reset", "election")
 @pytest.mark.parametrize("name", SMALL)
 def test_depth_first_finds_the_states_that_are_found_level_by_level(name: str) -> None:
     level, deep = both_ways(name)
@@ -65,7 +65,7 @@ def of(mutant: Any) -> Exploration:
     return explore(two_phase_commit.cast(**mutant.cast, **{mutant.role: mutant.kind}), crashes=1)
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.sample("CommitsAtTheFirstYes", "WritesLazily", "WaitsAndNeverAsks")
 @pytest.mark.parametrize("mutant", ALONE, ids=lambda mutant: mutant.name)
 def test_depth_first_the_same_wrong_answers_fall_by_a_way_that_may_be_longer(mutant: Any) -> None:
     claim = Always(two_phase_commit.INVARIANTS)

@@ -123,6 +123,7 @@ def heard_enough(view: Any) -> bool:
 LENGTHS = ("CommitsWithAMajority", "CountsMessagesInsteadOfVoters", "WritesLazily", "AbortsAfterACrash")
 
 
+@pytest.mark.sample("CountsMessagesInsteadOfVoters", "WritesLazily")
 @pytest.mark.long
 @pytest.mark.parametrize("name", LENGTHS)
 def test_both_engines_falsify_by_a_trail_of_one_length(name: str) -> None:

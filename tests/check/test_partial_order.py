@@ -37,7 +37,7 @@ def test_it_spares_half_the_states_of_a_paxos_without_rivals() -> None:
     assert "; messages that no rule will handle any more arrive at once" in verdict.bounded_by
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("CommitsAtTheFirstYes", "AbortsAfterACrash", "TellsOnlyCommits", "ForgetsTheLock", "AsksOnce")
 @pytest.mark.parametrize("mutant", [pytest.param(m, id=m.name) for m in bank("two-phase-commit")])
 def test_verdicts_and_the_shortest_ways_are_those_of_the_full_search(mutant: Any) -> None:
     played = two_phase_commit.cast(**{**mutant.cast, mutant.role: mutant.kind})

@@ -30,10 +30,11 @@ def falsify(mutant: Mutant) -> Falsified:
 
 @pytest.mark.long
 @pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
-def test_every_unsafe_mutant_is_falsified_by_a_trail_of_known_length_that_replays(mutant: Mutant, traces: Path) -> None:
+def test_every_unsafe_mutant_falls_by_a_causal_trail_of_known_length_that_replays(mutant: Mutant, traces: Path) -> None:
     story = falsify(mutant).verdict.story
     assert story is not None
     assert len(story.trace) == mutant.search.steps
+    assert causal_order(story.cast, list(story.trace)) == list(range(len(story.trace)))
     record, recast = load_trace(traces / "refuted.trace")
     replayed = replay(record, recast)
     assert replayed.diverged is None
@@ -102,15 +103,6 @@ def test_an_effect_follows_on_its_cause_and_no_two_threads_of_the_story_mix() ->
     request = [Deliver("coordinator", node, VoteRequest("T1")) for node in ("p1", "p2")]
     mixed = play(played, [Submit("coordinator", Begin("T1")), *request, Sync("p1"), Sync("p2")])
     assert causal_order(played, mixed) == [0, 1, 3, 2, 4]
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
-def test_a_story_is_in_causal_order(mutant: Mutant) -> None:
-    verdict = falsify(mutant).verdict
-    assert verdict.story is not None
-    steps = list(verdict.story.trace)
-    assert causal_order(verdict.story.cast, steps) == list(range(len(steps)))
 
 
 def test_a_trail_on_other_links_than_the_protocols_own_is_not_offered_to_the_screen() -> None:

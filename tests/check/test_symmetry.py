@@ -27,7 +27,7 @@ from tests.check.toys import fine
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("3", "5")
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [(3, (80, 318, 11)), (4, (166, 869, 14)), (5, (314, 2_048, 17)), (6, (553, 4_328, 20)), (7, (920, 8_410, 23))],
@@ -98,7 +98,7 @@ def all_names(exchangeable: tuple[Family, ...]) -> list[dict[str, str]]:
     ]
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("2PC, a cut", "3PC, FIFO links")
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [
@@ -132,7 +132,7 @@ WHOLE = [pytest.param(mutant, id=mutant.name) for mutant in bank("two-phase-comm
 """The wrong answers that are searched from the first step on."""
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("CommitsAtTheFirstYes", "TellsOnlyCommits", "WritesLazily", "WaitsForEver", "CommitsAlone")
 @pytest.mark.parametrize("mutant", WHOLE)
 def test_every_wrong_answer_is_refuted_in_as_many_steps(mutant: Mutant) -> None:
     with pytest.raises(Falsified) as refused:

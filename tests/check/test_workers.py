@@ -77,7 +77,7 @@ SEARCHES = {
 }
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("a loss", "FIFO links", "the order of decisions")
 @pytest.mark.long
 @pytest.mark.parametrize("name", SEARCHES)
 def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name: str, forked: list[int]) -> None:
@@ -89,6 +89,7 @@ def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name:
     assert forked
 
 
+@pytest.mark.sample("WritesLazily")
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["CommitsWithAMajority", "WritesLazily", "AbortsAfterACrash"])
 def test_several_workers_find_the_same_counterexample(name: str) -> None:

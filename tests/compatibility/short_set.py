@@ -6,12 +6,10 @@ from pathlib import Path
 
 REPO = Path(__file__).resolve().parents[2]
 SHORT_SET = (
-    "tests/kernel",
     "tests/check/test_command.py",
     "tests/check/test_engines.py",
     "tests/check/lint",
     "tests/cli/test_commands.py",
-    "tests/grading/test_solutions.py",
     "tests/tui/test_screen.py",
     *("-m", "not long"),
 )

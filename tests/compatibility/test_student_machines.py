@@ -60,7 +60,7 @@ def graded(system: str, folder: Path, text: str, *words: str) -> tuple[int, str,
         ("macos", "12", "1"),  # a recipe, also on a real server
     ],
 )
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("windows-00", "macos-12")
 def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, exercise: str):
     code, _, report = graded(system, tmp_path, find_lesson(lesson).read("solution.py"), exercise)
     assert (code, report["status"], report["left_out"]) == (0, "pass", [])

@@ -16,6 +16,7 @@ from tests.compatibility.short_set import REPO, run_short_set, run_tests, surrou
 pytestmark = pytest.mark.long
 
 EXTRAS = ("fast", "metrics", "snappy", "tls")  # the short set runs their code
+OF_THE_INTERPRETER = ("tests/kernel", "tests/grading/test_solutions.py")
 TOOLS = ("freezegun", "pyfakefs")
 
 
@@ -34,7 +35,8 @@ def marks(python: str, exercise: Path) -> dict:
 def test_the_lowest_versions_work(tmp_path: Path):
     """pytest 8 is among them: the grader gives a solution full marks with it, and the fixtures work."""
     python = environment(tmp_path, "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
-    run_short_set(python, {}, "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
+    of_the_extras = "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py"
+    run_short_set(python, {}, *OF_THE_INTERPRETER, *of_the_extras)
     run_tests(python, {}, "-p", "consensus_lab.zookeeper.testing.plugin", "tests/zookeeper/testing/beside_mocks.py")
 
 
@@ -54,4 +56,4 @@ def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(tmp_path: P
 def test_the_tested_versions_work_with_python_3_13(tmp_path: Path):
     tested = ("--constraint", str(REPO / "constraints.txt"))
     python = environment(tmp_path, "3.13", *tested, *requirements(*EXTRAS))
-    run_short_set(python, {})
+    run_short_set(python, {}, *OF_THE_INTERPRETER)

@@ -28,7 +28,8 @@ def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_the_screen_the_lessons_and_the_checker_work():
+def test_the_screen_the_commands_and_the_checker_work():
+    """test_student_machines.py grades lessons there."""
     run_short_set(sys.executable, WITHOUT_UNIX)
 
 

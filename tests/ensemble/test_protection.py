@@ -75,12 +75,6 @@ def refused(servers: Ensemble, sid: int, settings: str, sentence: str) -> None:
     assert servers.mode(sid) == ""
 
 
-def test_a_server_without_the_right_certificate_stays_out(tmp_path: Path) -> None:
-    with ensemble(tmp_path, "ooo", tls(tmp_path / "stores")) as servers:
-        refused(servers, 1, tls(tmp_path / "others"), "TLS: self-signed certificate")
-        refused(servers, 2, "", "wrong version number")
-
-
 def test_servers_meet_by_tls_and_sasl_and_one_without_the_right_password_stays_out(tmp_path: Path) -> None:
     with_tls = tls(tmp_path / "stores")
     with ensemble(tmp_path, "ooo", f"{with_tls}\n{sasl(tmp_path)}") as servers:
@@ -97,7 +91,7 @@ def go_through(servers: Ensemble, rounds: list[str]) -> None:
             config.write_text(config.read_text().replace(before, settings))
             servers.restart(sid)
             servers.settle()
-        before = settings
+        before = servers.more = settings
     assert_works(servers)
 
 
@@ -106,12 +100,18 @@ MIXED = [pytest.param(kinds, marks=pytest.mark.soak) for kinds in ("aoo", "ooa")
 
 @pytest.mark.parametrize("kinds", ["ooo", *MIXED])
 def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
-    """As Apache's guide says: first take both, then call with TLS, then take only TLS."""
+    """As Apache's guide says: first take both, then call with TLS, then take only TLS.
+
+    Afterwards a server without the right certificate stays out.
+    """
     need(kinds)
     with_tls = tls(tmp_path / "stores")
     rounds = [with_tls.replace("sslQuorum=true", "portUnification=true"), f"{with_tls}\nportUnification=true", with_tls]
     with ensemble(tmp_path, kinds, "# plain") as servers:
         go_through(servers, rounds)
+        if kinds == "ooo":  # Apache's servers have other words for it
+            refused(servers, 1, tls(tmp_path / "others"), "TLS: self-signed certificate")
+            refused(servers, 2, "", "wrong version number")
 
 
 @pytest.mark.parametrize("kinds", [pytest.param("ooo", marks=pytest.mark.soak), *MIXED])

@@ -58,7 +58,7 @@ def test_a_server_moves_to_other_ports(tmp_path: Path) -> None:
         servers.settle()
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("oaoa")
 @pytest.mark.parametrize("kinds", ["oooo", "aooo", "oaoa", "aaao"])
 def test_the_leader_leaves_and_comes_back(tmp_path: Path, kinds: str) -> None:
     need(kinds)

@@ -22,15 +22,15 @@ def replace(servers: Ensemble, sid: int, kind: str) -> None:
     servers.settle()
 
 
-def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path) -> None:
+def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path, amount) -> None:
     need(APACHE)
     written = {}
     with ensemble(tmp_path, 3 * APACHE) as servers, client(servers.hosts, timeout=60.0) as zk:
         zk.retry = KazooRetry(-1, delay=0.1, max_delay=0.5)
         session = zk.client_id
         zk.create("/mine", b"", ephemeral=True)
-        for kind in OURS, APACHE:
-            for sid in servers.clients:
+        for kind, count in (OURS, 3), (APACHE, amount(1, soak=3)):
+            for sid in range(1, count + 1):
                 replace(servers, sid, kind)
                 for number in range(20):
                     path = f"/{kind}{sid}-{number}"

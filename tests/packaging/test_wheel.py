@@ -46,7 +46,7 @@ def fresh(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A new environment that holds the wheel and what it requires."""
     folder = tmp_path_factory.mktemp("fresh")
     venv.create(folder, symlinks=True)
-    pip("--python", folder / "bin" / "python", "install", "--quiet", "--no-deps", "--no-index", wheel)
+    pip("--python", folder / "bin" / "python", "install", "--quiet", "--no-compile", "--no-deps", "--no-index", wheel)
     site_packages = next(folder.glob("lib/python3.*/site-packages"))
     for distribution in required(Requirement("consensus-lab"), path=[str(site_packages), *sys.path]):
         if distribution.metadata["Name"] != "consensus-lab":

@@ -15,6 +15,7 @@ from tests.parsers.readers import READERS
 
 pytestmark = pytest.mark.long
 
+OF_TEXT = ("zoo.cfg", "lecture")  # their formats have no lengths
 LENGTHS = [-(1 << 31), -2, -1, 0, 1, 4096, 1 << 20, (1 << 31) - 1]
 INTS = st.sampled_from(LENGTHS).map(lambda length: length.to_bytes(4, "big", signed=True))
 
@@ -34,7 +35,7 @@ def damaged(draw: st.DrawFn, seeds: list[bytes]) -> bytes:
 def test_damaged_bytes_are_refused_in_order(name: str, amount) -> None:
     reader = READERS[name]
 
-    @settings(max_examples=amount(100, soak=1_000))
+    @settings(max_examples=amount(40, soak=1_000))
     @given(damaged(reader.seeds))
     def read(data: bytes) -> None:
         reader.read(data)
@@ -42,7 +43,7 @@ def test_damaged_bytes_are_refused_in_order(name: str, amount) -> None:
     read()
 
 
-@pytest.mark.parametrize("name", READERS)
+@pytest.mark.parametrize("name", [pytest.param(n, marks=pytest.mark.soak if n in OF_TEXT else ()) for n in READERS])
 def test_a_length_beyond_the_data_takes_no_memory(name: str) -> None:
     """Every four bytes of every seed once say that two thousand million bytes follow."""
     reader = READERS[name]

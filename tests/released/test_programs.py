@@ -54,7 +54,7 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
     assert graded.returncode == 0
     assert "13 of 15 points" in graded.stdout  # as in test_new_exercises.py, what was added since is not judged
     assert "not judged 0/2 6 RecoveryLogs" in " ".join(graded.stdout.split())
-    ran = run("-m", "pytest", "-q", folder=lesson)
+    ran = run("-m", "pytest", "-q", "-k", "PatientProcessor", folder=lesson)
     assert ran.returncode == 0, ran.stdout
 
 

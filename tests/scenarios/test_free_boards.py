@@ -64,7 +64,7 @@ def test_every_protocol_has_a_free_board():
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", free_boards())
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=3)
 def test_a_board_takes_all_that_it_offers_and_is_saved(name):
     run = Run(name).on()
     cast = run.start.cast

@@ -113,6 +113,7 @@ def test_a_campaign_does_not_confuse_old_and_new_journals(
     assert Campaign(cast, menu_of(cast)).run(range(1, 40)) is None
 
 
+@pytest.mark.sample("two-phase-commit", "paxos", "election", "zookeeper")
 @pytest.mark.long
 @pytest.mark.parametrize("name", protocols())
 def test_the_coverage_of_a_campaign_is_counted_for_every_protocol(name: str) -> None:

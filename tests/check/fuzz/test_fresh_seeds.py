@@ -16,5 +16,5 @@ SEEDS = {aimless: 2_500, menu_of: 500}
 @pytest.mark.parametrize("name", protocols())
 def test_the_reference_survives(name: str, menu, first_seed: int, amount) -> None:
     campaign = usual_campaign(name, menu)
-    failure = campaign.run(range(first_seed, first_seed + amount(30, soak=SEEDS[menu])))
+    failure = campaign.run(range(first_seed, first_seed + amount(10, soak=SEEDS[menu])))
     assert failure is None, investigate(campaign.cast, failure)

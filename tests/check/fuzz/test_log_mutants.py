@@ -92,7 +92,7 @@ def under_load(name: str, wrong: Mutant, **played: Any) -> Cast:
     return cast
 
 
-@pytest.mark.sample(every=8)
+@pytest.mark.sample("multi-paxos-OneNumberForAll", "zab-KeepsTheHistory", "zab-DeliversWhatItLogs")
 @pytest.mark.parametrize(("name", "mutant"), CASES)
 def test_it_is_killed_by_this_claim_in_this_seed(name: str, mutant: str) -> None:
     seed, claim = KILLED[name][mutant]
@@ -114,7 +114,7 @@ def casts() -> dict[str, tuple[str, Mutant, set[int]]]:
     return found
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=12)
 @pytest.mark.parametrize("key", casts())
 def test_the_reference_survives_the_seeds_that_killed(key: str, first_seed: int, amount) -> None:
     name, wrong, seeds = casts()[key]

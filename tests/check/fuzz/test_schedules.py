@@ -67,7 +67,7 @@ def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: 
 def test_a_right_raft_survives_every_schedule(name: str, first_seed: int, amount) -> None:
     for servers in (3, 5):
         campaign = Campaign(raft.cast(servers, inside=True), (), schedule=SCHEDULES[name])
-        assert campaign.run(range(first_seed, first_seed + amount(4, soak=200))) is None
+        assert campaign.run(range(first_seed, first_seed + amount(2, soak=200))) is None
         assert campaign.statistics.deciding == campaign.statistics.runs
 
 

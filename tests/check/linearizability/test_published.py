@@ -31,12 +31,14 @@ def test_the_verdict_agrees_with_the_published_one(name: str) -> None:
     assert verdict.ruling is (HistoryRuling.LINEARIZABLE if PUBLISHED[name] else HistoryRuling.VIOLATED)
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("name", [name for name in VIOLATED if name.startswith("etcd")])
 def test_a_window_of_a_register_shows_no_more_than_a_reader_can_follow(name: str) -> None:
     window = minimise(offending(name), model_of(name))
     assert 1 <= len(window.operations) <= 7
 
 
+@pytest.mark.sample("c10", "etcd_000", "etcd_057")
 @pytest.mark.parametrize("name", sorted({"etcd_000", "etcd_057", "etcd_099", "c10-bad"} & set(VIOLATED)))
 def test_nothing_can_be_spared_of_a_window(name: str) -> None:
     window = minimise(offending(name), model_of(name))

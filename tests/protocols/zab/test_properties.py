@@ -35,10 +35,13 @@ def wander(world: World, decisions: list[int]) -> World:
 DECISIONS = st.lists(st.integers(0, 40_000), min_size=30, max_size=120)
 
 
-@settings(max_examples=60)
-@given(casts(), st.integers(0, 2**32), DECISIONS)
-def test_the_invariants_hold_in_every_world_of_any_interleaving(cast: Cast, seed: int, decisions: list[int]):
-    wander(settle(World.of(cast), seed), decisions)
+def test_the_invariants_hold_in_every_world_of_any_interleaving(amount):
+    @settings(max_examples=amount(10, soak=60))
+    @given(casts(), st.integers(0, 2**32), DECISIONS)
+    def interleave(cast: Cast, seed: int, decisions: list[int]):
+        wander(settle(World.of(cast), seed), decisions)
+
+    interleave()
 
 
 @settings(max_examples=25)
@@ -47,14 +50,17 @@ def test_after_repairs_a_quorum_serves_again(cast: Cast, seed: int, decisions: l
     settle(mended(wander(settle(World.of(cast), seed), decisions)), seed)
 
 
-@settings(max_examples=40)
-@given(casts(), st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
-def test_a_storm_violates_nothing(cast: Cast, seed: int, weather):
-    world = World.of(cast)
-    for step in steps_of(world, Seeded(seed, weather), steps=600):
-        world = checked(step)
-        assert_memory_is_disk(world)
-    settle(mended(world), seed)
+def test_a_storm_violates_nothing(amount):
+    @settings(max_examples=amount(6, soak=40))
+    @given(casts(), st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
+    def storm(cast: Cast, seed: int, weather):
+        world = World.of(cast)
+        for step in steps_of(world, Seeded(seed, weather), steps=600):
+            world = checked(step)
+            assert_memory_is_disk(world)
+        settle(mended(world), seed)
+
+    storm()
 
 
 @settings(max_examples=15)
@@ -73,15 +79,14 @@ def test_answered_writes_survive_repeated_crashes_of_the_leader(seed: int):
     assert {peer.replica for peer in peers(world).values()} == {3}
 
 
-SEEDS = range(40)
 LOGS = ("1.3", "1.3", "1.1")
 
 
-@pytest.fixture(scope="module")
-def weather() -> Counter[str]:
+@pytest.fixture
+def weather(amount) -> Counter[str]:
     """What was heard in some storms over one ensemble."""
     heard: Counter[str] = Counter()
-    for seed in SEEDS:
+    for seed in range(amount(14, soak=40)):
         world = World.of(cast(writes=6, logs=LOGS, window=2, ticking=False))
         for step in steps_of(world, Seeded(seed, ROUGH), steps=300):
             world = checked(step)

@@ -44,6 +44,7 @@ def deciders(cluster: Cluster) -> Callable[[], bool]:
     return lambda: {node for node, _ in cluster.decisions} == EVERYBODY
 
 
+@pytest.mark.sample("presumed-nothing", "paxos-commit")
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_every_variant_commits_and_reports_its_events(variant: str):
     lines: list[str] = []
@@ -80,6 +81,7 @@ def test_a_decision_is_the_same_after_all_processes_were_killed(tmp_path: Path):
         cluster.wait_for(deciders(cluster), "everybody decides")
         for address in EVERYBODY:
             cluster.kill(address)
+    assert Ran("coordinator", "client", Begin("T1"), "request_votes") in cluster.events, "told as a message"
     with Cluster(cast(), data=tmp_path) as cluster:
         cluster.wait_for(lambda: len(cluster.decisions) >= 2, "the participants decide again")
     assert {value for _, value in cluster.decisions} == {Commit("T1")}
@@ -232,10 +234,3 @@ def test_a_role_with_invalid_arguments_reports_them(tmp_path: Path, words: list[
     assert ended.returncode == 2
     assert complaint in ended.stderr
     assert "Traceback" not in ended.stderr
-
-
-def test_the_words_of_a_rule_reach_the_follower_as_messages():
-    with Cluster(cast()) as cluster:
-        cluster.submit("coordinator", Begin("T1"))
-        cluster.wait_for(deciders(cluster), "everybody decides")
-    assert Ran("coordinator", "client", Begin("T1"), "request_votes") in cluster.events

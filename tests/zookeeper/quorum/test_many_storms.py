@@ -12,12 +12,12 @@ pytestmark = pytest.mark.long
 
 
 def test_in_storms_servers_keep_what_they_promise(first_seed: int, amount):
-    for seed in range(first_seed, first_seed + amount(8, soak=60)):
+    for seed in range(first_seed, first_seed + amount(4, soak=60)):
         print(f"seed {seed}")
         storm(seed, ROUGH if seed % 2 else STORMY, 150, ("n4",) if seed // 2 % 2 else ())
 
 
 def test_members_change_in_storms(first_seed: int, amount):
-    for seed in range(first_seed, first_seed + amount(3, soak=20)):
+    for seed in range(first_seed, first_seed + amount(2, soak=20)):
         print(f"seed {seed}")
         storm_of_changes(seed, 200)

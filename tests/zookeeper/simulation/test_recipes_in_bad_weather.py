@@ -16,14 +16,12 @@ from tests.zookeeper.simulation.test_recipes import ALONE, TOGETHER
 
 pytestmark = pytest.mark.long
 
-SEEDS = 100
-
 
 @pytest.mark.sample(every=9)
 @pytest.mark.parametrize("recipe", ALONE + TOGETHER)
-def test_bad_weather(recipe: Any) -> None:
+def test_bad_weather(recipe: Any, amount) -> None:
     played = cast(recipe=recipe)
     if recipe in TOGETHER:
         played = replace(played, eventually=())
     campaign = Campaign(played, menu_of(played))
-    assert campaign.run(range(1, SEEDS + 1)) is None
+    assert campaign.run(range(1, 1 + amount(30, soak=100))) is None
