@@ -1,11 +1,12 @@
 """Environments of other Pythons. Their packages come from the usual index, and they are thrown away."""
 
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 
 from tests.compatibility.short_set import REPO
-from tests.conftest import missing, needs_python
+from tests.conftest import NUMBERED, missing, needs_python
 
 
 def requirements(*extras: str) -> list[str]:
@@ -15,10 +16,19 @@ def requirements(*extras: str) -> list[str]:
 
 
 def environment(folder: Path, version: str, *wanted: str) -> str:
-    """A new environment with these packages; its interpreter."""
-    subprocess.run([needs_python(version), "-m", "venv", folder], check=True, timeout=120)
+    """A new environment with these packages; its interpreter.
+
+    Our own pip, which is compiled already, fills it in a third of the time. But pip reads conditions such as
+    `python_version < "3.13"` for the Python that runs it, so it would leave out packages that an older one needs.
+    """
     python = str(folder / "bin" / "python")
-    install = [python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *wanted]
+    by_our_pip = version in NUMBERED and sys.version_info[:2] <= tuple(map(int, version.split(".")))
+    subprocess.run([needs_python(version), "-m", "venv", *["--without-pip"] * by_our_pip, folder], check=True)
+    options = ["--quiet", "--no-compile", "--disable-pip-version-check"]
+    if by_our_pip:
+        packages = folder / "lib" / f"python{version}" / "site-packages"
+        options += ["--only-binary=:all:", f"--python-version={version}", f"--target={packages}", "pip"]
+    install = [sys.executable if by_our_pip else python, "-m", "pip", "install", *options, *wanted]
     done = subprocess.run(install, capture_output=True, text=True, timeout=600, check=False)
     if done.returncode != 0:
         missing(f"needs packages that pip could not install; is there a network? {done.stderr.strip()[-1000:]}")

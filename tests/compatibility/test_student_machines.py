@@ -115,6 +115,7 @@ def test_the_commands_of_the_simulator_work(tmp_path: Path, system: str, command
     assert result in done.stdout
 
 
+@pytest.mark.sample("windows")
 @on_both
 def test_the_screen_steps_through_a_recipe_and_saves_it(tmp_path: Path, system: str):
     (tmp_path / "lock.py").write_text("async def recipe(zk):\n    await zk.exists('/lock')\n", "utf-8")

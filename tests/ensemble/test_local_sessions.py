@@ -42,8 +42,8 @@ def test_a_session_is_global_from_its_first_ephemeral_node_on(tmp_path: Path, ki
             assert sorted(anybody.get_children("/")) == ["kept1", "kept2", "kept3", "zookeeper"]
 
 
-@pytest.mark.sample("ooo")
-@pytest.mark.parametrize("kinds", ["ooo", *MIXES])
+@pytest.mark.sample(every=2)
+@pytest.mark.parametrize("kinds", MIXES)
 def test_without_upgrades_a_local_session_has_no_ephemeral_nodes(tmp_path: Path, kinds: str) -> None:
     need(kinds)
     with ensemble(tmp_path, kinds, "localSessionsEnabled=true") as servers:

@@ -99,7 +99,7 @@ class Told:
 def test_nothing_acknowledged_is_lost_by_kills(tmp_path: Path, first_seed: int, amount) -> None:
     chance = random.Random(first_seed)
     kept: dict[str, set[str]] = {}
-    with server_process(tmp_path, "snapCount=500", "autopurge.purgeInterval=0") as server:
+    with server_process(tmp_path, f"snapCount={amount(200, soak=500)}", "autopurge.purgeInterval=0") as server:
         for number in range(amount(4, soak=100)):
             parent = f"/round{number}"
             writers = write_until_killed(server, parent, chance.randint(1, MOST_ANSWERS))

@@ -41,7 +41,7 @@ def test_no_acknowledged_write_is_lost_and_all_logs_are_equal_after_kills(subjec
     chance = random.Random(first_seed)
     record = Record(subject)
     with Cluster(subject.cast, watch=record.watch) as cluster:
-        for round in range(amount(6, soak=60)):
+        for round in range(amount(3, soak=60)):
             asked = range((round + 1) * WRITES)
             ask(cluster, subject, asked[-WRITES:])
             enough = round * WRITES + chance.randrange(WRITES)

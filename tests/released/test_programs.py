@@ -47,14 +47,15 @@ def test_plain_pytest_runs_the_tests_of_the_lesson(lesson: Path):
     assert ran.returncode == 0, ran.stdout
 
 
-def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path):
+@pytest.mark.parametrize("by_pytest", ["PatientProcessor", pytest.param("", marks=pytest.mark.soak)])
+def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path, by_pytest: str):
     lesson = Path(shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
     assert "5/5 passed" in run("-m", "consensus_lab", "learn", "list", folder=lesson).stdout
     graded = run("-m", "consensus_lab", "grade", ".", folder=lesson)
     assert graded.returncode == 0
     assert "13 of 15 points" in graded.stdout  # as in test_new_exercises.py, what was added since is not judged
     assert "not judged 0/2 6 RecoveryLogs" in " ".join(graded.stdout.split())
-    ran = run("-m", "pytest", "-q", "-k", "PatientProcessor", folder=lesson)
+    ran = run("-m", "pytest", "-q", "-k", by_pytest, folder=lesson)
     assert ran.returncode == 0, ran.stdout
 
 

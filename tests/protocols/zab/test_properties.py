@@ -82,18 +82,15 @@ def test_answered_writes_survive_repeated_crashes_of_the_leader(seed: int):
 LOGS = ("1.3", "1.3", "1.1")
 
 
-@pytest.fixture
-def weather(amount) -> Counter[str]:
-    """What was heard in some storms over one ensemble."""
+def test_the_storms_use_all_four_ways_of_synchronisation():
+    packets = "DIFF", "TRUNC", "SNAP", "PROPOSAL", "COMMIT", "UPTODATE"
+    wanted = Counter(packets) + Counter(dict.fromkeys(("crash", "recover", "reset", "cut"), 11))
     heard: Counter[str] = Counter()
-    for seed in range(amount(14, soak=40)):
+    for seed in range(40):
         world = World.of(cast(writes=6, logs=LOGS, window=2, ticking=False))
         for step in steps_of(world, Seeded(seed, ROUGH), steps=300):
-            world = checked(step)
+            checked(step)
             heard[type(step.choice.message).__name__ if isinstance(step.choice, Deliver) else step.choice.verb] += 1
-    return heard
-
-
-def test_the_storms_use_all_four_ways_of_synchronisation(weather: Counter[str]):
-    assert min(weather[packet] for packet in ("DIFF", "TRUNC", "SNAP", "PROPOSAL", "COMMIT", "UPTODATE")) > 0
-    assert min(weather[fault] for fault in ("crash", "recover", "reset", "cut")) > 10
+        if heard >= wanted:
+            break
+    assert not wanted - heard

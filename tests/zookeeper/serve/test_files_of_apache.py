@@ -120,7 +120,7 @@ def taken_up(port: int, session: ConnectResponse) -> Wire:
     return client
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("by apache-fuzzy", "of apache-gz", "of apache-extended")
 @pytest.mark.parametrize(
     "lines", [(), (GZ,), (SNAPPY,), ("snapCount=2",), (EXTENDED,)], ids=["", "gz", "snappy", "fuzzy", "extended"]
 )
