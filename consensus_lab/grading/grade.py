@@ -20,8 +20,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from consensus_lab.grading.credit.borrowed import borrowed
-from consensus_lab.grading.credit.insides import reaches_in
+from consensus_lab.grading.credit.insides import borrowed, reaches_in
 from consensus_lab.grading.credit.other_user import let_read, other_user
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
 from consensus_lab.grading.lessons import Lesson

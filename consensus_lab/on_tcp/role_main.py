@@ -19,9 +19,14 @@ from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import NetError
 from consensus_lab.net.events import Event, Noted, Report, to_line
 from consensus_lab.net.host import Disk, Host
-from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
-from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals, plain_loop, run_on
+from consensus_lab.net.platforms.event_loop import (
+    from_any_thread,
+    on_stop_signals,
+    plain_loop,
+    run_on,
+    tune_interpreter,
+)
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.scenarios.catalogue import make_cast, words_of

@@ -26,8 +26,8 @@ from consensus_lab.kernel import CLIENT, Address, Cast
 from consensus_lab.kernel.trace import read_parameters, write_parameters
 from consensus_lab.net.framing import Frames, Hello, framed, framed_lines
 from consensus_lab.net.host import Host
-from consensus_lab.net.interpreter import tune_interpreter
 from consensus_lab.net.journal import Journal
+from consensus_lab.net.platforms.event_loop import tune_interpreter
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.on_tcp.role_main import network_of

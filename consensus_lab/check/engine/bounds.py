@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Literal, get_args
 
 NetworkKind = Literal["bag", "set", "fifo"]
-Network = NetworkKind  # the name in version 0.1.0
 NETWORKS: tuple[str, ...] = get_args(NetworkKind)
 Timers = Literal["any", "late"]
 TIMERS: tuple[str, ...] = get_args(Timers)

@@ -147,7 +147,7 @@ class LibraryUse:
         self._classes: dict[str, type] | None = None  # the student's, once the file is loaded
         self._callers, self._report = callers, report
         self._reported: set[str] = set()
-        if probes.TRIPWIRES:  # else only `grading.credit.borrowed` looks for the library's rules, in the text
+        if probes.TRIPWIRES:  # else only `grading.credit.insides` looks for the library's rules, in the text
             self._wire(orders)
 
     def _wire(self, orders: Orders) -> None:

@@ -1,4 +1,4 @@
-"""The event loop of a server, and the signals that stop it.
+"""The event loop of a server, the signals that stop it, and the settings of its interpreter.
 
 Windows' usual loop closes a listening socket when a caller resets its connection while it is being accepted, and it
 has no `add_reader`. So servers run on the loop with a selector there, as they do elsewhere.
@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import gc
 import os
 import select
 import selectors
 import signal
+import sys
 import time
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
@@ -120,3 +122,21 @@ def on_stop_signals(stop: Callable[[], object], *, or_hangup: bool = False) -> N
 def error_text(number: int) -> str:
     """The sentence for an `errno`. On Windows, `os.strerror` calls every error of a socket unknown."""
     return SOCKET_ERRORS.get(number) or os.strerror(number)
+
+
+# -- the interpreter ---------------------------------------------------------------------------------------------------
+# Settings of the Python interpreter for processes that are servers.
+
+NEVER = 1_000_000_000
+
+
+def tune_interpreter() -> None:
+    """Tune the interpreter for a server. Call this after all imports and before the first request.
+
+    The thread that syncs the log must wait for the interpreter after every fsync: 0.2 ms instead of the usual 5. The
+    garbage collector looks for cycles only among new objects, because a large tree or log has none, and a search
+    through it would stop the server for 0.1 s and more. Imported modules are never searched.
+    """
+    sys.setswitchinterval(0.0002)
+    gc.set_threshold(20_000, NEVER, NEVER)
+    gc.freeze()

@@ -72,6 +72,3 @@ class StateMachine(Process):
         self.applied = snapshot.slot
         self.store = dict(snapshot.store)
         self.client_table = {reply.client: reply for reply in snapshot.replies}
-
-
-Machine = StateMachine  # the name in version 0.1.0

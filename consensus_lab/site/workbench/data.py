@@ -95,7 +95,7 @@ PLAY = re.compile(r"consensus-lab play (?P<target>[\w./:-]+) *(?:#.*)?")
 REPLACED = re.compile(r"consensus-lab (learn|grade)\b|cd |pytest ")
 HOW_TO_WORK = re.compile(r"^## (?:How to work|.*\{#how-to-work\})\n(.*?)(?=^## |\Z)", re.MULTILINE | re.DOTALL)
 BY_A_KEY = re.compile(r"^`consensus-lab learn`.*\n(?:.+\n)*\n\| `story\.name`.*(?:\n+\|.*)*", re.MULTILINE)
-"""What `choices.for_the_handout` writes. The page asks these questions one by one."""
+"""What `questions.for_the_handout` writes. The page asks these questions one by one."""
 
 
 def as_html(text: str, prefix: str) -> str:

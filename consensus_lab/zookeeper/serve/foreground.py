@@ -11,8 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from consensus_lab.net.interpreter import tune_interpreter
-from consensus_lab.net.platforms.event_loop import fastest_loop, on_stop_signals, run_on
+from consensus_lab.net.platforms.event_loop import fastest_loop, on_stop_signals, run_on, tune_interpreter
 from consensus_lab.net.platforms.processes import allow_many_files
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.standalone import Standalone
