@@ -27,7 +27,10 @@ async def set_counters(stage: Stage, zk: Client, number: int, field: str = "cver
         for path, node in changes.tree.nodes.items():
             if path.startswith(f"{zk.chroot}/app"):
                 setattr(node, field, number)
-                changes.newest.pop(path, None)  # the server keeps a copy of a node that it has written
+                node.digest = changes.newest.pop(path, node).digest  # the server keeps a copy of a written node
+        # The tree's digest is a running sum. If it lost track of a node, it could drift below 0 and stop the server.
+        digests = (changes.newest.get(path, node).digest for path, node in changes.tree.nodes.items() if path)
+        assert changes.foreseen == sum(digests)
 
     await zk.sleep(0)
     await zk.sync("/")
