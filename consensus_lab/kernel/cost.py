@@ -1,6 +1,6 @@
 """The cost of a protocol, in the units of the textbooks.
 
-`scenarios.costs` measures it in a run, and a protocol's own `costs` gives it as a formula.
+`scenarios.costs` measures it in a run, and a protocol's own `cast.py` gives it as a formula.
 """
 
 from __future__ import annotations

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab import protocols
+from tests.protocols import guide
 
 HEADING = "# -- for screens and checks, not for the rules --"
 OF_ROLES = {"role", "key_fields", "board_fields", "waits_for", "displays", "has_data", "takes_votes"}
@@ -75,12 +76,22 @@ def faults(source: str) -> list[str]:
     return found
 
 
-MODULES = [path for path in sorted(FOLDER.rglob("*.py")) if has_rules_or_messages(path.read_text("utf-8"))]
+def is_looked_at(name: str, source: str) -> bool:
+    """The rules in `teaching.py` are wrong on purpose, and stand beside problems and their words."""
+    return name.endswith(".py") and not name.endswith("teaching.py") and has_rules_or_messages(source)
+
+
+MODULES = [path for path in sorted(FOLDER.rglob("*.py")) if is_looked_at(path.name, path.read_text("utf-8"))]
 
 
 @pytest.mark.parametrize("path", MODULES, ids=lambda path: path.relative_to(FOLDER).as_posix())
 def test_what_only_screens_use_stands_below_the_rules_and_the_messages(path: Path):
     assert faults(path.read_text("utf-8")) == [], f"the heading is: {HEADING}"
+
+
+def test_the_example_of_the_guide_keeps_to_this():
+    found = {name: faults(source) for name, source in guide.FILES.items() if is_looked_at(name, source)}
+    assert found == {"primary_backup/messages.py": [], "primary_backup/roles.py": []}
 
 
 def test_every_protocol_is_looked_at():

@@ -23,7 +23,10 @@ def public_classes() -> Iterator[type]:
 
 
 def has_a_source(kind: type) -> bool:
-    return not named(kind).startswith(OURS)
+    """Whether its protocol cites one. Wrong variants in `teaching` are no paper's."""
+    folder, module, *_ = named(kind).split(".")
+    cites = re.search(r"\((19|20)\d\d\)|Apache", importlib.import_module(f"{protocols.__name__}.{folder}").__doc__)
+    return bool(cites) and folder not in OURS and module != "teaching"
 
 
 def named(kind: type) -> str:
@@ -34,3 +37,8 @@ def named(kind: type) -> str:
 def test_every_public_class_names_its_source(kind: type):
     docstring = " ".join((vars(kind).get("__doc__") or "").split())
     assert SOURCE.search(docstring), "its paper (year) and section, or Apache ZooKeeper 3.9 and its class there"
+
+
+def test_the_protocols_from_papers_are_held_to_this():
+    held = {named(kind).partition(".")[0] for kind in public_classes() if has_a_source(kind)}
+    assert held >= {"two_phase_commit", "three_phase_commit", "paxos", "multi_paxos", "election", "zab"}

@@ -26,7 +26,7 @@ def results(script: str) -> dict[str, Result]:
 @pytest.mark.parametrize("player", PLAYERS, ids=NAMES)
 def test_a_run_without_faults_costs_what_the_textbook_says(player: Player):
     result = perform(load_contrast("nothing-fails"), player)
-    assert result.cost == player.formula, f"give the Player its formula: {player.source}"
+    assert result.cost == player.formula, f"the formula of the Player must be {result.cost!r}: {player.source}"
     assert set(result.decided) == set(player.cast.addresses)
 
 
