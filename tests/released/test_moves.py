@@ -1,6 +1,8 @@
 """The table of old import paths: the script that writes it, and where its rows lead."""
 
 import importlib
+import symtable
+from pathlib import Path
 
 import pytest
 
@@ -44,16 +46,22 @@ def test_every_row_leads_to_something():
 
 @pytest.mark.long
 def test_no_old_path_hides_a_name_of_today():
-    """Python stores an imported module in its parent, where it would replace a function or a table of that name."""
+    """Python stores an imported module in its parent, where it would replace a function or a table of that name.
+
+    The parent's text is read, because in a running Python an earlier test may have replaced that name already.
+    """
     hidden = []
     for old in (path for path in moved() if ":" not in path):
         parent, _, last = old.rpartition(".")
-        before = vars(importlib.import_module(parent)).get(last)
-        if importlib.import_module(old) is not vars(importlib.import_module(parent))[last]:
-            continue  # a module of today, whose package has put a function in its place
-        if before is not None and before is not importlib.import_module(old):
+        module, file = vars(importlib.import_module(old)), vars(importlib.import_module(parent)).get("__file__")
+        if "__file__" not in module and file and last in names_in(Path(file)):
             hidden.append(old)
     assert hidden == []
+
+
+def names_in(file: Path) -> set[str]:
+    table = symtable.symtable(file.read_text("utf-8"), str(file), "exec")
+    return {name.get_name() for name in table.get_symbols() if name.is_assigned() or name.is_imported()}
 
 
 def test_a_name_that_never_was_there_is_an_ordinary_error():

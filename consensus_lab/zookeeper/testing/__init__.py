@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from consensus_lab.zookeeper.testing.unpatched import real_files
+from consensus_lab.zookeeper.testing import unpatched
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.faults.reports import FaultError
@@ -46,7 +46,7 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
 
     The arguments are lines of zoo.cfg: `server(tickTime=500)`, or `server({"jute.maxbuffer": 4_000_000})`.
     """
-    with real_files():
+    with unpatched.real_files():
         from consensus_lab.zookeeper.testing.processes import launched
 
         with launched(None, settings, more) as processes:
@@ -57,7 +57,7 @@ def server(settings: Mapping[str, object] | None = None, /, **more: object) -> S
 
 def ensemble(settings: Mapping[str, object] | None = None, /, *, size: int = 3, **more: object) -> Ensemble:
     """Start servers with the numbers 1 to `size`, and wait until they have a leader. Otherwise like `server`."""
-    with real_files():
+    with unpatched.real_files():
         from consensus_lab.zookeeper.testing.processes import check_size, launched
 
         with launched(check_size(size), settings, more) as processes:
