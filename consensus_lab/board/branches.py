@@ -9,8 +9,7 @@ from __future__ import annotations
 from consensus_lab.board.branch_rounds import TOGETHER, BranchRound, is_heartbeat
 from consensus_lab.board.deck import Deck
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import called, with_articles
-from consensus_lab.presentation.picture import Names
+from consensus_lab.presentation.facts import Names, called, with_articles
 from consensus_lab.scenarios.progress import blocked
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Choice, Deliver, Fire, RuleFailed, World, WorldStep

@@ -31,8 +31,8 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.facts import called, fact, told
-from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Names, Path, Tree, Watch
+from consensus_lab.presentation.facts import Names, called, fact, told
+from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Path, Tree, Watch
 from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import WAVES, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance

@@ -22,13 +22,15 @@ from consensus_lab.presentation.facts import (
     ROOM,
     USUAL,
     Arrival,
+    Delivery,
+    Event,
     Fact,
+    Names,
     called,
     fact,
     new_decisions,
     told,
 )
-from consensus_lab.presentation.picture import Delivery, Event, Names
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import (
     Crash,

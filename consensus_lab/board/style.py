@@ -4,7 +4,7 @@
   usual one.
 - ``phase(message)`` gives several kinds of message and timer one name, so that they make one round. `QUIET` means that
   they get no round, and None that the kind has its own.
-- ``say(event)`` returns the sentence of a round; see `presentation.picture.Event`.
+- ``say(event)`` returns the sentence of a round; see `presentation.facts.Event`.
 - ``WORDING`` gives facts about single steps instead, from which the sentence is built; see `presentation.facts`.
 
 They stand beside ``cast`` in a protocol's file, or in the module ``board`` of its package. They only draw, so an
@@ -24,11 +24,12 @@ from typing import Any, NamedTuple, get_args
 from consensus_lab.kernel import Address, Cast, Process, View
 from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.display import NOTHING, key_values, message_text
+from consensus_lab.kernel.display import NOTHING, message_text
 from consensus_lab.kernel.failure import leads
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.facts import Fact, Wording
-from consensus_lab.presentation.picture import Board, Bytes, Chip, Column, Event, Grid, Item, Look, Tone, Tree, tone_of
+from consensus_lab.presentation.facts import Event, Fact, Wording
+from consensus_lab.presentation.labels import key_values
+from consensus_lab.presentation.picture import Board, Bytes, Chip, Column, Grid, Item, Look, Tone, Tree, tone_of
 from consensus_lab.presentation.server_logs import logs_of
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.stand_ins import StandIn

@@ -16,7 +16,7 @@ from consensus_lab.grading import reports
 from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Event, Names
+from consensus_lab.presentation.facts import Event, Names
 from consensus_lab.sim import Crash, Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.step_sentences import opening
 from consensus_lab.zookeeper.simulation import messages as m

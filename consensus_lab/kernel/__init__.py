@@ -14,6 +14,7 @@ from consensus_lab.kernel.context import (
     Effect,
     Force,
     Note,
+    Rule,
     Send,
     SetTimer,
 )
@@ -21,7 +22,7 @@ from consensus_lab.kernel.cost import Cost
 from consensus_lab.kernel.invariant import Decision, Invariant, View, Violation, invariant, summary
 from consensus_lab.kernel.message import Address, Disconnected, Recovered, Start, message
 from consensus_lab.kernel.node import Node
-from consensus_lab.kernel.process import Process, Rule, upon
+from consensus_lab.kernel.process import Process, upon
 from consensus_lab.kernel.recurrence import Recurrence
 from consensus_lab.kernel.service import Service, Waiting
 

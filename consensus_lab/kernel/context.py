@@ -7,12 +7,9 @@ and no random numbers (law 3). A rule sets a timer with a range, and the simulat
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel.message import Address, maker, message, unchanging
-
-if TYPE_CHECKING:
-    from consensus_lab.kernel.process import Rule
 
 # -- the effects -------------------------------------------------------------------------------------------------------
 # Effects: what a rule asked for, as values.
@@ -95,6 +92,14 @@ class TimeLimit(BaseException):
     It is no Exception, because it can strike at any line, and a broad handler there would let an endless loop go on.
     Code that reports the failure of a user's method must name it.
     """
+
+
+class Rule(NamedTuple):
+    """Run `method` for a message of `kind`, if the process is in one of the states `when` (any state, if empty)."""
+
+    kind: type
+    when: tuple[Any, ...]
+    method: str
 
 
 class Context:

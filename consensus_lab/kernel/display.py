@@ -14,19 +14,16 @@ Each class describes itself. All of this is optional, and no run depends on it:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from itertools import combinations
-from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict, Unpack
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address, defaults_of
 from consensus_lab.kernel.notation import alike, render
 from consensus_lab.kernel.quorum import Majority, Quorum
-
-if TYPE_CHECKING:
-    from consensus_lab.kernel.process import Process
 
 NOTHING = "∅"
 
@@ -77,6 +74,7 @@ def everyone(members: Iterable[Address]) -> Quorum:
 
 
 # -- short texts -------------------------------------------------------------------------------------------------------
+# They belong to the kernel because `Service.say` returns them, and because rules write them into their refusals.
 
 
 def brief(value: Any) -> str:
@@ -120,7 +118,7 @@ def key_facts(message: Any) -> str:
     names = getattr(message, "key_fields", None)
     if names is None:
         names = _telling_fields(message) if is_dataclass(message) else message._fields
-    parts = [_read(message, name) for name in names]
+    parts = [read_briefly(message, name) for name in names]
     shown = [(value, text) for value, text in parts if text != NOTHING]
     return " ".join(
         f"({text})" if len(shown) > 1 and is_dataclass(value) and " " in text else text for value, text in shown
@@ -142,38 +140,10 @@ def message_text(message: Any) -> str:
     return f"{type(message).__name__} {key_facts(message)}".rstrip()
 
 
-def key_values(process: Process, names: Iterable[str] | None = None) -> dict[str, str]:
-    """The key fields of a process in short, by name; `names` replaces the choice of its class.
-
-    A class without `key_fields` shows its whole state.
-    """
-    chosen = (process.key_fields or tuple(process.facts())) if names is None else names
-    return {name: _read(process, name)[1] for name in chosen if hasattr(type(process), name) or name in vars(process)}
-
-
-def _read(thing: Any, name: str) -> tuple[Any, str]:
+def read_briefly(thing: Any, name: str) -> tuple[Any, str]:
     """A field or property, and its short text. A student's property may fail; then its error is the text."""
     try:
         value = getattr(thing, name)
         return value, brief(value)
     except (Exception, TimeLimit) as error:
         return None, f"✗ {type(error).__name__}"
-
-
-# -- labels ------------------------------------------------------------------------------------------------------------
-# Says how screens show a message, from outside of its class, so that the class holds only what the paper has.
-
-
-class _Looks(TypedDict, total=False):
-    key_fields: tuple[str, ...]  # the fields that stand beside its name
-    on_arrow: Callable[[Any], str]  # its label, if the key fields would be cryptic
-    on_clock: Callable[[Any, Any], str]  # the words for a timer; it also gets the timer's process
-    heartbeat: bool  # a branch folds rounds that have only such messages and timers
-    for_one_slot: bool  # it does not replace an earlier message for another `slot`
-
-
-def shown(*kinds: type, **looks: Unpack[_Looks]) -> None:
-    """Give these classes of messages the attributes that screens read. A class may also define them itself."""
-    for kind in kinds:
-        for name, value in looks.items():
-            setattr(kind, name, value)

@@ -14,10 +14,10 @@ from types import CodeType, FunctionType
 from typing import Any
 
 from consensus_lab.kernel.cast import CLIENT, SHIPPED
-from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.context import Rule, TimeLimit
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.message import Address
-from consensus_lab.kernel.process import Process, Rule
+from consensus_lab.kernel.process import Process
 from consensus_lab.language.escaping import shortened
 
 SENDING = {"send", "broadcast"}

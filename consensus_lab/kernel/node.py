@@ -14,9 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Protocol
 
-from consensus_lab.kernel.context import Append, Context, Decide, Effect, Force, Send
+from consensus_lab.kernel.context import Append, Context, Decide, Effect, Force, Rule, Send
 from consensus_lab.kernel.message import Address
-from consensus_lab.kernel.process import Process, Rule
+from consensus_lab.kernel.process import Process
 
 WRITES = frozenset[type]({Force, Append})
 

@@ -13,23 +13,13 @@ import copy
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import cache
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
-from consensus_lab.kernel.context import Context
-
-if TYPE_CHECKING:
-    from consensus_lab.kernel.display import Awaited, Listing, Outline
+from consensus_lab.kernel.context import Context, Rule
+from consensus_lab.kernel.display import Awaited, Listing, Outline
 
 Handler = TypeVar("Handler", bound=Callable[..., None])
 T = TypeVar("T")
-
-
-class Rule(NamedTuple):
-    """Run `method` for a message of `kind`, if the process is in one of the states `when` (any state, if empty)."""
-
-    kind: type
-    when: tuple[Any, ...]
-    method: str
 
 
 def upon(kind: type, *, when: Any = ()) -> Callable[[Handler], Handler]:

@@ -17,7 +17,6 @@ from consensus_lab.kernel.context import Effect, Send
 from consensus_lab.kernel.invariant import Decision, View
 from consensus_lab.kernel.message import Address
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Event, Names
 
 DETAIL, USUAL, RESULT = range(3)
 """The weights of facts. When a round has more to say than fits, the lightest are left out first."""
@@ -68,6 +67,61 @@ class Arrival(NamedTuple):
     def sends(self, *kinds: type) -> list[Send]:
         """The messages of these kinds that the step has sent."""
         return [each for each in self.effects if isinstance(each, Send) and isinstance(each.message, kinds)]
+
+
+class Names(tuple[Address, ...]):
+    """Nodes in a sentence. ``{who}`` is "p1 and p2", and ``{who:votes|vote}`` the verb for one or for several."""
+
+    def __format__(self, verbs: str) -> str:
+        if verbs:
+            one, _, several = verbs.partition("|")
+            return one if len(self) == 1 else several
+        if len(self) < 2:
+            return "".join(self)
+        return tr("{some} and {last}", some=tr(", ").join(self[:-1]), last=self[-1])
+
+    def __str__(self) -> str:
+        return format(self)
+
+
+class Delivery(NamedTuple):
+    """A message that has arrived. A timer comes from its own node, and a request from ``client``."""
+
+    sender: Address
+    to: Address
+    message: Any
+    refusal: str = ""  # why the receiver refused it
+
+
+class Event(NamedTuple):
+    """A round, for a protocol's ``say(event)``, which returns its sentence, or None for the general one.
+
+    `message` is the first that has arrived; `senders` and `receivers` are those of all of its class. `deliveries` has
+    all that the round shows, and `before` and `after` are the states around it.
+    """
+
+    message: Any
+    senders: Names
+    receivers: Names
+    deliveries: tuple[Delivery, ...]
+    before: View
+    after: View
+    phase: str = ""  # the name of the phase, if the round is one
+    steps: tuple[Arrival, ...] = ()  # the deliveries again, each with what it did to its receiver
+
+    @property
+    def messages(self) -> list[Any]:
+        """All messages of the round that are of the class of `message`."""
+        return [each.message for each in self.deliveries if type(each.message) is type(self.message)]
+
+    @property
+    def decisions(self) -> list[Decision]:
+        """The decisions that are new in this round."""
+        return list(self.after.decisions)[len(self.before.decisions) :]
+
+    def tr(self, sentence: str, /, **values: object) -> str:
+        """Like `tr`. Unless they are given, ``{senders}`` are the senders of the round and ``{who}`` its receivers."""
+        return tr(sentence, **{"senders": self.senders, "who": self.receivers, **values})
 
 
 class Wording(NamedTuple):

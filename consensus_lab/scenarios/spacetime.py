@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.display import key_facts, key_values
+from consensus_lab.kernel.display import key_facts
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND, BadText, Header, Record, StepLine
 from consensus_lab.language.typed_text import newer
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import Deliver, World, WorldStep
 from consensus_lab.sim.network import Envelope

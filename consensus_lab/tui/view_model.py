@@ -10,8 +10,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Cast, Process
-from consensus_lab.kernel.display import Listing, Outline, key_values
+from consensus_lab.kernel.display import Listing, Outline
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.sim import (
     Choice,
     Crash,

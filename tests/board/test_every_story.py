@@ -10,9 +10,9 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.legend import chips_of, explained, in_sight
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.text import width_of, wrapped
-from consensus_lab.kernel.display import key_values
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import PENCIL, Grid, Tree
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from consensus_lab.kernel import Context
-from consensus_lab.kernel.display import Awaited, brief, everyone, key_values, message_text
+from consensus_lab.kernel.display import Awaited, brief, everyone, message_text
 from consensus_lab.kernel.quorum import Majority
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.protocols import multi_paxos, paxos, two_phase_commit, zab
 from consensus_lab.protocols.election.messages import Notification, Vote, Zxid
 from consensus_lab.protocols.election.messages import State as ServerState

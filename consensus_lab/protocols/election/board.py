@@ -12,19 +12,8 @@ from typing import Any
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.quorum import Hierarchical, Quorum, Weighted
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import DETAIL, RESULT, Fact, Wording, fact, told
-from consensus_lab.presentation.picture import (
-    QUIET,
-    Board,
-    Chip,
-    Column,
-    Delivery,
-    Event,
-    Grid,
-    Names,
-    remembered,
-    tone_number,
-)
+from consensus_lab.presentation.facts import DETAIL, RESULT, Delivery, Event, Fact, Names, Wording, fact, told
+from consensus_lab.presentation.picture import QUIET, Board, Chip, Column, Grid, remembered, tone_number
 from consensus_lab.protocols.election import messages as m
 from consensus_lab.protocols.election.elector import FINALIZE_WAIT
 from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote

@@ -10,8 +10,8 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.kernel.display import shown
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 
 
 class State(Enum):

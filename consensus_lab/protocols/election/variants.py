@@ -10,8 +10,8 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, message, upon
-from consensus_lab.kernel.display import shown
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 from consensus_lab.protocols.election.messages import Closed, LeaderLost, State, Welcome
 from consensus_lab.protocols.election.peer import LEARNING, Peer
 

@@ -8,19 +8,8 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
-from consensus_lab.presentation.picture import (
-    QUIET,
-    Board,
-    Chip,
-    Column,
-    Grid,
-    Look,
-    Names,
-    not_on_disk,
-    remembered,
-    tone_of,
-)
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Names, Wording, fact
+from consensus_lab.presentation.picture import QUIET, Board, Chip, Column, Grid, Look, not_on_disk, remembered, tone_of
 from consensus_lab.protocols.multi_paxos import invariants as ledger
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.messages import Command, LeaseEnds, Returned, State, in_short

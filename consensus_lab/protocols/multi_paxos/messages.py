@@ -10,8 +10,9 @@ from enum import Enum
 from typing import Any
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.kernel.display import brief, shown
+from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put
 from consensus_lab.protocols.paxos.messages import BOTTOM, Ballot, Nack
 

@@ -11,8 +11,8 @@ from typing import Any
 from consensus_lab.kernel import CLIENT, Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Wording, fact
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Names, not_on_disk, remembered, tone_of
+from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, Names, Wording, fact
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, not_on_disk, remembered, tone_of
 from consensus_lab.protocols.paxos import invariants as ledger
 from consensus_lab.protocols.paxos import messages as m
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Prepare, Round, State

@@ -10,8 +10,9 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.kernel.display import brief, message_text, shown
+from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 
 
 class Ballot(NamedTuple):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
-from consensus_lab.kernel.display import shown
+from consensus_lab.presentation.labels import shown
 
 
 @message

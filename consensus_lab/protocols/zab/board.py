@@ -14,18 +14,15 @@ from typing import Any
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import DETAIL, RESULT, Fact, Wording, fact, told
+from consensus_lab.presentation.facts import DETAIL, RESULT, Delivery, Event, Fact, Names, Wording, fact, told
 from consensus_lab.presentation.picture import (
     QUIET,
     Board,
     Brace,
     Chip,
     Column,
-    Delivery,
-    Event,
     Grid,
     Look,
-    Names,
     not_on_disk,
     remembered,
     tone_number,

@@ -11,9 +11,10 @@ from enum import Enum
 from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.kernel.display import message_text, shown
+from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.quorum import Majority, Quorum
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 from consensus_lab.protocols.election.messages import (
     NOBODY,
     Elected,

@@ -16,7 +16,7 @@ from consensus_lab.board.deck import Deck, Telling
 from consensus_lab.board.svg.export import export_deck
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.presentation.picture import Names
+from consensus_lab.presentation.facts import Names
 from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.cast import cast
 from consensus_lab.protocols.zab.messages import WriteRequest, ZabState

@@ -19,8 +19,7 @@ from typing import Any
 
 from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import Cast, Process
-from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.process import Rule
+from consensus_lab.kernel.context import Rule, TimeLimit
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.site.browser.editable_rules import Editable, function_in
 

@@ -17,12 +17,12 @@ from consensus_lab.board.deck import Deck, Telling, telling_of
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.export import export_round
 from consensus_lab.kernel import Violation
-from consensus_lab.kernel.display import key_values
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.scenarios.catalogue import protocol, recast
 from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, variants
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed

@@ -9,7 +9,7 @@ from consensus_lab.kernel import Cast, Links
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Names
+from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.catalogue import settings_of
 from consensus_lab.scenarios.free.boards import anew, size_of, variants
 from consensus_lab.scenarios.free.experiments import experiments, newcomer

@@ -6,7 +6,8 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Names, Path, Tree
+from consensus_lab.presentation.facts import Names
+from consensus_lab.presentation.picture import Board, Chip, Path, Tree
 from consensus_lab.sim import Pause, World
 from consensus_lab.site.widgets import Control, Shown, Widget
 from consensus_lab.site.widgets._runs import stage_of

@@ -6,7 +6,7 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Names
+from consensus_lab.presentation.facts import Names
 from consensus_lab.site.widgets import Control, Shown, Widget
 from consensus_lab.site.widgets._runs import played
 from consensus_lab.zookeeper.simulation.board.reading import past

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel.display import key_values, message_text
+from consensus_lab.kernel.display import message_text
+from consensus_lab.presentation.labels import key_values
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.step_sentences import sentence
 

@@ -6,7 +6,8 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip, Grid, Names, tone_of
+from consensus_lab.presentation.facts import Names
+from consensus_lab.presentation.picture import Chip, Grid, tone_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.board import board

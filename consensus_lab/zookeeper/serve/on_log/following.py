@@ -17,7 +17,8 @@ from consensus_lab.kernel import Address, Cast, Context, Process, View, message,
 from consensus_lab.kernel.message import value
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import QUIET, Board, Chip, Event
+from consensus_lab.presentation.facts import Event
+from consensus_lab.presentation.picture import QUIET, Board, Chip
 from consensus_lab.sim import Choice, Fire, Submit, World, WorldStep
 from consensus_lab.sim.draft import Draft
 from consensus_lab.sim.faults import Crash, HealAll, Partition, Pause, Recover, Resume

@@ -16,7 +16,8 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip, Names
+from consensus_lab.presentation.facts import Names
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS

@@ -7,8 +7,8 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import RESULT, USUAL, Fact, Wording, fact, told
-from consensus_lab.presentation.picture import QUIET, Event, Names
+from consensus_lab.presentation.facts import RESULT, USUAL, Event, Fact, Names, Wording, fact, told
+from consensus_lab.presentation.picture import QUIET
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation import messages as m
 from consensus_lab.zookeeper.simulation.board.reading import (

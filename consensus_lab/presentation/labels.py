@@ -1,0 +1,35 @@
+"""Which fields of a process a screen shows, and how it labels a message.
+
+`shown` says this from outside of the message's class, so that the class holds only what the paper has.
+"""
+
+from collections.abc import Callable, Iterable
+from typing import Any, TypedDict, Unpack
+
+from consensus_lab.kernel.display import read_briefly
+from consensus_lab.kernel.process import Process
+
+
+def key_values(process: Process, names: Iterable[str] | None = None) -> dict[str, str]:
+    """The key fields of a process in short, by name; `names` replaces the choice of its class.
+
+    A class without `key_fields` shows its whole state.
+    """
+    chosen = (process.key_fields or tuple(process.facts())) if names is None else names
+    present = (name for name in chosen if hasattr(type(process), name) or name in vars(process))
+    return {name: read_briefly(process, name)[1] for name in present}
+
+
+class _Looks(TypedDict, total=False):
+    key_fields: tuple[str, ...]  # the fields that stand beside its name
+    on_arrow: Callable[[Any], str]  # its label, if the key fields would be cryptic
+    on_clock: Callable[[Any, Any], str]  # the words for a timer; it also gets the timer's process
+    heartbeat: bool  # a branch folds rounds that have only such messages and timers
+    for_one_slot: bool  # it does not replace an earlier message for another `slot`
+
+
+def shown(*kinds: type, **looks: Unpack[_Looks]) -> None:
+    """Give these classes of messages the attributes that screens read. A class may also define them itself."""
+    for kind in kinds:
+        for name, value in looks.items():
+            setattr(kind, name, value)
