@@ -11,8 +11,8 @@ import pytest
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
+from consensus_lab.grading.pytest_plugin import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON, STOPPED
 from consensus_lab.grading.reports import own
-from consensus_lab.grading.runner.plain_pytest import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON, STOPPED
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
 pytestmark = pytest.mark.long

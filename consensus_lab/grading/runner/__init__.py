@@ -3,6 +3,5 @@
 - `child_process` runs them in a process of their own, and `warm_process` has such a process ready, for a quick answer.
 - `process_limits` limits its time and memory, and `events` turns its log into results.
 - `control` tells a fault of the grader, or of a broken library, from a mistake of the student.
-- `plain_pytest` gives plain `pytest` the verdict of `grade`.
 - `probes` tries what marks need of Python's insides, and `imports` decides which modules stay compiled.
 """
