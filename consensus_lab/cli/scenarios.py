@@ -12,10 +12,14 @@ import click
 
 from consensus_lab.cli import example
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.kernel.introspection import signature_of
+from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios import catalogue
+from consensus_lab.scenarios.descriptor import FILE, Protocol, descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.targets import cast_of
+from consensus_lab.scenarios.user_files import BadInput, suggest
 
 
 @click.command(
@@ -28,10 +32,15 @@ from consensus_lab.scenarios.user_files import BadInput
 def command(protocol: str | None, as_json: bool) -> None:
     """List the scenarios, or those of one PROTOCOL, each with its name and title.
 
-    PROTOCOL may be a file of your own: then the scenarios in its folder are listed.
+    PROTOCOL may be a file of your own: then the scenarios in its folder are listed. If its protocol.toml has a
+    name that points at nothing, that is reported instead.
     """
     if protocol is not None:
         catalogue.protocol(protocol)  # raises BadInput for an unknown name
+        has_file = ".py" in protocol and Path(protocol).with_name(FILE).is_file()
+        own = descriptor_of(cast_of(protocol)) if has_file else descriptor(protocol)
+        if own.folder and protocol not in catalogue.protocols():  # a test looks at those of the course
+            refuse_unknown_names(own, protocol)
     names = [name for name in catalogue.scenario_files() if protocol is None or name.startswith(f"{protocol}/")]
     listed = [load_scenario(name) for name in names] or list(scenarios_beside(str(protocol)))
     if as_json:
@@ -66,3 +75,35 @@ def scenarios_beside(protocol: str) -> Iterator[Scenario]:
                 scenario = load_scenario(str(path))
                 if scenario.cast.source == str(file.absolute()):
                     yield replace(scenario, name=str(path))
+
+
+def refuse_unknown_names(own: Protocol, target: str) -> None:
+    """Raise BadInput if a name in a descriptor points at nothing. Other commands do not look, because it takes time."""
+    from consensus_lab.check.explore import explore
+    from consensus_lab.check.linearizability import MODELS
+
+    known = {
+        "story": {*catalogue.scenario_files()},
+        "protocol": {*catalogue.all_protocols()},
+        "parameter": {*signature_of(catalogue.protocol(target).cast).parameters},
+        "bound": {*signature_of(explore).parameters} - {"cast"},
+        "model": {*MODELS},
+        "role or node": set(),  # these two grow with each cast, so casts are mentioned first
+        "message": set(),
+    }
+    tables = {words: replace(Protocol(own.name, cast=own.cast), **keys) for words, keys in own.when.items()}
+    for words, table in {"": own, **tables}.items():
+        for key, kind, names in table.mentions():
+            for name in names if own.package or kind != "story" else ():  # no list has the stories of a user's file
+                try:
+                    if kind == "code":
+                        own.code(name)
+                    elif kind == "cast":
+                        cast = cast_of(target, dict(read_parameters(f"{words},{name}")).items())
+                        known["role or node"] |= {each.role or node for node, each in cast.processes.items()}
+                        known["message"] |= {*catalogue.words_of(cast)}
+                    elif name not in known[kind]:
+                        raise BadInput(f"there is no {kind} {name!r}; {suggest(name, sorted(known[kind]))}")
+                except BadInput as error:
+                    place = f"when.{words}.{key}" if words else key
+                    raise BadInput(f"{Path(own.folder or '', FILE)}: {place}: {error}") from None

@@ -8,10 +8,11 @@ Parameters of a cast are written as on the command line: ``servers=5, reads=leas
 import importlib
 import re
 import tomllib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, is_dataclass, replace
 from functools import cache
+from itertools import chain
 from pathlib import Path
 from typing import Any, get_args, get_origin
 
@@ -76,7 +77,7 @@ class Protocol:
 
     # Stories are named without the protocol, unless they belong to another one.
     key_stories: Texts = ()  # the few that a lecture needs
-    pairs: tuple[Texts, ...] = ()  # best seen side by side
+    pairs: tuple[tuple[str, str], ...] = ()  # best seen side by side
     keywords: str = ""  # by which a teacher may look for the protocol
     topics: Mapping[str, Texts] = field(default_factory=dict)  # words that titles lack, and their stories, best first
 
@@ -130,6 +131,33 @@ class Protocol:
         changes = (self.when.get("=".join(pair), {}) for pair in words)
         values = {key: value for change in changes for key, value in change.items()}
         return replace(self, **values) if values else self
+
+    def mentions(self) -> Iterator[tuple[str, str, Iterable[str]]]:
+        """Each key that names other things, with their kind and their names. `cli.scenarios` looks them up."""
+        yield "key_stories", "story", map(self.story, self.key_stories)
+        yield "pairs", "story", map(self.story, chain(*self.pairs))
+        yield "topics", "story", map(self.story, chain(*self.topics.values()))
+        yield "rivals", "protocol", self.rivals
+        yield "of_one_size", "parameter", self.of_one_size
+        yield "of_one_run", "parameter", self.of_one_run
+        yield "rules", "parameter", self.rules if self.rules != Protocol.rules else ()
+        yield "edits.without", "parameter", self.edits.without
+        yield "cast", "cast", [self.cast]
+        yield "boards", "cast", [board.cast for board in self.boards.values()]
+        yield "settings", "cast", [f"{self.cast},{word}={it}" for word in self.settings for it in self.settings[word]]
+        yield "when", "cast", [f"{self.cast},{words}" for words in self.when]
+        yield "edits.random", "cast", filter(None, self.edits.random)
+        for key, searches in (("edits.proof", self.edits.proof), ("edits.related", self.edits.related)):
+            yield key, "cast", [search.cast for search in searches]
+            yield key, "bound", [word for search in searches for word in search.bound]
+        yield "requests", "role or node", sorted(self.requests.keys() - {"any"})
+        yield "requests", "message", [text.partition("(")[0] for text in chain(*self.requests.values())]
+        yield "typed", "message", [text.partition("(")[0] for _, text in (self.typed or {}).values()]
+        yield "history", "model", (self.history or ())[1:]
+        yield "history", "code", (self.history or ())[:1]
+        yield "problems", "code", chain(*self.problems.values())
+        yield "edits", "code", self.edits.invariants + self.edits.planned_invariants + self.edits.planned_goals
+        yield from ((key, "code", filter(None, [getattr(self, key)])) for key in ("read_command", "player", "log"))
 
 
 # -- finding ----------------------------------------------------------------------------------------------------------

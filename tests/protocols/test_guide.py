@@ -13,10 +13,12 @@ from click.testing import CliRunner
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.cli import main
+from consensus_lab.cli.scenarios import refuse_unknown_names
 from consensus_lab.installation import offered
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.chapters import chapters
+from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.free.experiments import carry_out, typed
 from consensus_lab.scenarios.free.typed import requests_for
@@ -171,9 +173,12 @@ def test_a_users_file_gets_what_the_descriptor_beside_it_declares(tmp_path, monk
             plain = plain.replace("from .", "from ").replace('Run("primary-backup"', 'Run("mine.py"')
             (tmp_path / name.partition("/")[2].replace("__init__", "mine")).write_text(plain, "utf-8")
     has_its_free_board("mine.py")
+    invoke("scenarios mine.py")
     assert invoke("contrast nothing-fails mine.py").split()[-3:] == ["6", "3", "3"]
     assert "who-has-a-copy" in invoke("problems mine.py --list")
     invoke("problems mine.py")
+    (tmp_path / "protocol.toml").write_text('name = "primary-backup"\nof_one_run = ["replica"]', "utf-8")
+    assert "there is no parameter 'replica'" in invoke("scenarios mine.py", code=2)
 
 
 @pytest.mark.parametrize(
@@ -198,6 +203,50 @@ def test_a_wrong_descriptor_is_refused_by_name_and_stops_nothing_else(installed,
     assert sentence in invoke(f"scenarios {NAME}", code=2)
     assert NAME not in Contents().stories
     assert "paxos/duel" in invoke("scenarios paxos")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "sentence"),
+    [
+        ('["primary-crashes"]', '["primary-crash"]', f"key_stories: there is no story '{STORY[:-2]}'; did you mean"),
+        ("order =", 'pairs = [["primary-crashes", "paxos/dual"]]\norder =', "did you mean paxos/duel"),
+        ("order =", 'pairs = [["primary-crashes"]]\norder =', "pairs must be a list of 2"),
+        ("[settings]", '[topics]\ncopy = ["lost"]\n[settings]', f"topics: there is no story '{NAME}/lost'"),
+        ("order =", 'rivals = ["raxos"]\norder =', "rivals: there is no protocol 'raxos'; did you mean paxos"),
+        ("order =", 'of_one_run = ["replica"]\norder =', "of_one_run: there is no parameter 'replica'; did you mean"),
+        ("order =", 'of_one_size = ["size"]\norder =', "of_one_size: there is no parameter 'size'; there are backup"),
+        ("order =", 'rules = ["variants"]\norder =', "rules: there is no parameter 'variants'"),
+        ("events =", 'without = ["clients"]\nevents =', "edits.without: there is no parameter 'clients'"),
+        ("replicas = [", "replica = [", "settings: the cast of primary-backup takes replicas, primary, backup"),
+        ('["1", "2"]', '["1", "two"]', "settings: replicas must be a whole number"),
+        ("order =", 'cast = "replicas"\norder =', "cast: a cast's parameter is written NAME=VALUE"),
+        ("[typed]", '[boards.big]\ntitle = "Big"\ncast = "nodes=5"\n[typed]', "boards: the cast of"),
+        ("events =", 'random = ["nodes=5"]\nevents =', "edits.random: the cast of"),
+        ("{ bound", '{ cast = "nodes=5", bound', "edits.proof: the cast of"),
+        ("losses =", "loses =", "edits.proof: there is no bound 'loses'; did you mean losses"),
+        ("[typed]", '[when."replica=1"]\nfixed_size = true\n[typed]', "when: the cast of"),
+        ("[typed]", '[when."replicas=1"]\nrivals = ["x"]\n[typed]', "when.replicas=1.rivals: there is no protocol"),
+        ("Write({0})", "Wrote({0})", "typed: there is no message 'Wrote'; did you mean Write"),
+        ("Write(green)", "Wrote(green)", "requests: there is no message 'Wrote'"),
+        ("primary = [", "primay = [", "requests: there is no role or node 'primay'; did you mean primary"),
+        (":PLAYER", ":PLAYR", "the protocol.toml of primary-backup names 'teaching:PLAYR'"),
+        (":who_has", ":who_had", "the protocol.toml of primary-backup names 'teaching:who_had_a_copy'"),
+        ("events =", 'planned_goals = ["invariants:done"]\nevents =', "names 'invariants:done'"),
+        ("order =", 'history = ["teaching:PLAYER", "map"]\norder =', "history: there is no model 'map'"),
+    ],
+)
+def test_a_name_in_a_descriptor_that_points_at_nothing_is_reported(installed, old, new, sentence):
+    file = installed / "protocol.toml"
+    file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+    printed = " ".join(invoke(f"scenarios {NAME}", code=2).split())
+    assert sentence in printed
+    assert str(file) in printed
+    assert "paxos/duel" in invoke("scenarios")
+
+
+@pytest.mark.parametrize("name", protocols())
+def test_every_name_in_the_descriptors_of_the_course_points_at_something(name):
+    refuse_unknown_names(descriptor(name), name)
 
 
 def test_a_player_that_cannot_be_loaded_stops_no_other_comparison(installed):
