@@ -12,8 +12,6 @@ Each class describes itself. All of this is optional, and no run depends on it:
   under the same title, it is shown once, with the names of the processes beside their lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum

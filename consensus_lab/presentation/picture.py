@@ -15,8 +15,6 @@ Colour never stands alone: the word and the look of a chip say the same without 
 =====================  ==========================================================================================
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Literal, NamedTuple

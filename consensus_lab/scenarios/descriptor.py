@@ -138,8 +138,7 @@ class Protocol:
         yield "pairs", "story", map(self.story, chain(*self.pairs))
         yield "topics", "story", map(self.story, chain(*self.topics.values()))
         yield "rivals", "protocol", self.rivals
-        yield "of_one_size", "parameter", self.of_one_size
-        yield "of_one_run", "parameter", self.of_one_run
+        yield from ((key, "parameter", getattr(self, key)) for key in ("of_one_size", "of_one_run"))
         yield "rules", "parameter", self.rules if self.rules != Protocol.rules else ()
         yield "edits.without", "parameter", self.edits.without
         yield "cast", "cast", [self.cast]
