@@ -12,7 +12,7 @@ from dataclasses import is_dataclass
 from typing import Any
 
 from consensus_lab.kernel import Links
-from consensus_lab.kernel.message import unchanging
+from consensus_lab.kernel.message import Address, unchanging
 from consensus_lab.kernel.notation import Vocabulary, means, parse, render, same_values
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.faults import (
@@ -30,7 +30,7 @@ from consensus_lab.sim.faults import (
     Resume,
     Wipe,
 )
-from consensus_lab.sim.moves import Deliver, Fire, StartHeartbeats, Submit, Sync
+from consensus_lab.sim.moves import Deliver, Fire, StartHeartbeats, Submit, Sync, not_running
 from consensus_lab.sim.world import World
 
 OF_ENVELOPE = {kind.verb: kind for kind in (Deliver, Drop, Duplicate, Delay)}
@@ -101,9 +101,12 @@ class _Reader:
         if verb in OF_LINK:
             found = ENDPOINTS.fullmatch(rest)
             return OF_LINK[verb](found[1], found[2]) if found and not found[3] else None
-        other = {"fire": self.fire, "submit": self.submit, "sync": _sync, "crash": _crash, "partition": _partition}.get(
-            verb
-        )
+        if verb in ("fire", "submit"):
+            node, _, wanted = rest.partition(" ")
+            if wanted and node not in self.world.machines:
+                raise BadChoice(f"cannot read {text.strip()!r}: {not_running(self.world, node)}")
+            return (self.fire if verb == "fire" else self.submit)(node, wanted) if wanted else None
+        other = {"sync": _sync, "crash": _crash, "partition": _partition}.get(verb)
         return other(rest) if other else None
 
     def of_envelope(self, verb: str, rest: str) -> Choice | None:
@@ -120,17 +123,11 @@ class _Reader:
             on_link = self.matching(on_link, wanted)[:1]  # of several with this name only the oldest can be meant
         return OF_ENVELOPE[verb](sender, to, self.one_of(on_link, wanted, f"{verb} {rest}", IN_FLIGHT))
 
-    def fire(self, rest: str) -> Choice | None:
-        node, _, wanted = rest.partition(" ")
-        if node not in self.world.machines or not wanted:
-            return None
+    def fire(self, node: Address, wanted: str) -> Choice:
         timers = [armed.timer for armed in self.world.machines[node].timers]
-        return Fire(node, self.one_of(timers, wanted, f"fire {rest}", f"running at {node}"))
+        return Fire(node, self.one_of(timers, wanted, f"fire {node} {wanted}", f"running at {node}"))
 
-    def submit(self, rest: str) -> Choice | None:
-        node, _, wanted = rest.partition(" ")
-        if node not in self.world.machines or not wanted:
-            return None
+    def submit(self, node: Address, wanted: str) -> Choice:
         listed = [request for to, request in self.world.requests if to == node]
         if self.words is not None and not any(means(wanted, request) for request in listed):
             try:
@@ -138,7 +135,7 @@ class _Reader:
             except BadChoice:  # its fields may have changed: then its name is enough
                 if not self.matching(listed, wanted):
                     raise
-        return Submit(node, self.one_of(listed, wanted, f"submit {rest}", f"to be submitted to {node}"))
+        return Submit(node, self.one_of(listed, wanted, f"submit {node} {wanted}", f"to be submitted to {node}"))
 
     def one_of(self, messages: Iterable[Any], wanted: str, choice: str, where: str) -> Any:
         matching = self.matching(messages, wanted)
