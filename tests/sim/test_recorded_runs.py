@@ -1,9 +1,7 @@
 """A seed gives the same run in every release: stored traces and the lessons' failures name seeds.
 
-The digests were taken at commit 8fc0a9f. A run may change only together with its protocol.
+These are the runs of commit 8fc0a9f. A run may change only together with its protocol.
 """
-
-import hashlib
 
 import pytest
 
@@ -11,25 +9,24 @@ from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import CALM, ROUGH, STORMY, Conditions
 from consensus_lab.sim.pickers import Seeded, play
+from tests.sim.digests import digest_of
 
 WEATHER = {"calm": CALM, "stormy": STORMY, "rough": ROUGH}
 DIGESTS = {
-    "two-phase-commit": {"calm": "f304a288cc9c2927", "stormy": "7d4ba2bf62c4408c", "rough": "0e01cce9e6e78c2b"},
-    "three-phase-commit": {"calm": "b4e70db2caa1b498", "stormy": "bf346183a95742f2", "rough": "05a3d9e64ca06a7c"},
-    "paxos": {"calm": "51dc0fb36dfdfcb3", "stormy": "41a5f676985f4bbe", "rough": "58e7b2a933ef1a4e"},
-    "multi-paxos": {"calm": "26f9296e407d616c", "stormy": "ebd023935666aa30", "rough": "6b4839f174aa264a"},
-    "election": {"calm": "44f29d662d07c951", "stormy": "ddb0e3dc9002683a", "rough": "0ab892e9b205738d"},
-    "zab": {"calm": "7e814cb4d68a7856", "stormy": "1b899b3d102eb58f", "rough": "a09842eefc3ebdde"},
+    "two-phase-commit": {"calm": "a735f1f10e918a77", "stormy": "16e637c86e076c1e", "rough": "7f005340e7445830"},
+    "three-phase-commit": {"calm": "e9b5c8f969b8999e", "stormy": "98e813fd45a12a3a", "rough": "d8475c878e1cf193"},
+    "paxos": {"calm": "712b8b4edfe80e08", "stormy": "6001bf11b1ed019e", "rough": "3e5feaab24b3744e"},
+    "multi-paxos": {"calm": "b01022120be5d1e9", "stormy": "c478bf82a6e25525", "rough": "e13c018476ac17ed"},
+    "election": {"calm": "6758ca6a28d5c2f3", "stormy": "827ebc622347f13d", "rough": "177ffc8c5081baad"},
+    "zab": {"calm": "fec6228e33c6f797", "stormy": "ead53b6272dc90e0", "rough": "561a8dc9e316d333"},
 }
 
 
 def digest(name: str, conditions: Conditions) -> str:
     """All steps of three seeds: when, what, what became of it, and how many messages and timers there were."""
-    hasher = hashlib.sha256()
-    for seed in (1, 2, 3):
-        for step in play(World.of(protocol(name).cast()), Seeded(seed, conditions), steps=150):
-            hasher.update(f"{step.now} {step.choice} | {step.outcome} | {step.world.serial}\n".encode())
-    return hasher.hexdigest()[:16]
+    runs = (play(World.of(protocol(name).cast()), Seeded(seed, conditions), steps=150) for seed in (1, 2, 3))
+    lines = (f"{step.now} {step.choice} | {step.outcome} | {step.world.serial}" for run in runs for step in run)
+    return digest_of(lines, name)
 
 
 @pytest.mark.parametrize("name", DIGESTS)
