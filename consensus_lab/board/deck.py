@@ -417,7 +417,7 @@ def idle_sentence(before: World, steps: Sequence[WorldStep]) -> str:
 def next_timer(world: World, picker: Seeded) -> str:
     """The timer that runs out first, unless a message stops it before. Empty if none is running.
 
-    A timer may have a method `on_clock`, which gets its process and words it. Otherwise a user's own keeps its name.
+    A timer may have a method `on_clock`, which gets its process and words it. Otherwise it keeps its name.
     Without words it is left out: it still runs, but will do nothing.
     """
     timers = [(due, each) for due, each in picker.agenda(world) if isinstance(each, Fire) and _named(each, world)]
@@ -436,43 +436,11 @@ def next_timer(world: World, picker: Seeded) -> str:
 
 
 def _named(fire: Fire, world: World) -> str:
-    kind, name = type(fire.timer), message_text(fire.timer)
-    if hasattr(kind, "on_clock"):
-        return str(fire.timer.on_clock(world.processes[fire.node]))
-    return timer_words().get(kind.__name__, name) if kind.__module__.startswith("consensus_lab.protocols.") else name
+    on_clock = getattr(fire.timer, "on_clock", None)
+    return str(on_clock(world.processes[fire.node])) if on_clock else message_text(fire.timer)
 
 
 def duration(microseconds: int) -> str:
     """``200 ms``, ``9.5 s``."""
     seconds = max(microseconds, 0) / MICROSECOND
     return f"{round(seconds, 1):g} s" if seconds >= 0.95 else f"{math.ceil(seconds * 1000)} ms"
-
-
-def timer_words() -> dict[str, str]:
-    """The words for the library's timers, by the name of the class: several protocols have one for the same timer."""
-    return {
-        "AcksOverdue": tr("the wait for acknowledgements"),
-        "AnswerOverdue": tr("the wait for an answer"),
-        "CommitOverdue": tr("the wait for a decision"),
-        "ConnectTimeout": tr("the attempt to connect"),
-        "DecisionOverdue": tr("the wait for a decision"),
-        "ElectionOverdue": tr("the wait for a better candidate"),
-        "FinalizeWait": tr("the wait for a better vote"),
-        "GrantEnds": tr("the end of a granted lease"),
-        "HeartbeatDue": tr("the next heartbeat"),
-        "InitLimit": tr("the wait for a quorum"),
-        "LeaderSilent": tr("the wait for a leader"),
-        "LeaseEnds": tr("the end of one lease period"),
-        "NothingLearned": tr("the wait for a chosen value"),
-        "NotificationTimeout": tr("the wait for votes"),
-        "OtherOverdue": tr("the reply timeout"),
-        "Overdue": tr("the time limit of an attempt"),
-        "PreAcksOverdue": tr("the wait for acknowledgements"),
-        "PreCommitOverdue": tr("the wait for PreCommit"),
-        "ReadTimeout": tr("the wait to hear the leader"),
-        "ReportsOverdue": tr("the wait for state reports"),
-        "RequestOverdue": tr("the wait for the vote request"),
-        "Tick": tr("the next ping"),
-        "Unanswered": tr("the wait for an answer"),
-        "VotesOverdue": tr("the wait for votes"),
-    }

@@ -155,9 +155,12 @@ def _made(name: str, make: Any, values: dict[str, Any]) -> Cast:
     try:
         cast = make(**values)
     except (ValueError, TypeError) as error:  # TypeError: a class of the user's own that takes other fields
-        raise BadCast(f"the cast of {name}: {error}") from None
+        hint = "; does each role have @dataclass?" if str(error).startswith("Process.__init__()") else ""
+        raise BadCast(f"the cast of {name}: {error}{hint}") from None
     if not isinstance(cast, Cast):
         raise BadCast(f"the function 'cast' of {name} must return a Cast, not {type(cast).__name__}")
+    if cast.protocol != name and ".py" not in name and name not in INTERFACES and descriptor(name).folder:
+        raise BadCast(f"the function 'cast' of {name} must name its Cast {name!r}, not {cast.protocol!r}")
     known = signature_of(make).parameters
     untold = {word: value for word, value in values.items() if word not in cast.parameters}
     untold = {word: value for word, value in untold.items() if value != known[word].default}

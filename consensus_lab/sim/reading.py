@@ -104,7 +104,7 @@ class _Reader:
         if verb in ("fire", "submit"):
             node, _, wanted = rest.partition(" ")
             if wanted and node not in self.world.machines:
-                raise BadChoice(f"cannot read {text.strip()!r}: {not_running(self.world, node)}")
+                raise Impossible(text.strip(), str(not_running(self.world, node)), self.world.moves())
             return (self.fire if verb == "fire" else self.submit)(node, wanted) if wanted else None
         other = {"sync": _sync, "crash": _crash, "partition": _partition}.get(verb)
         return other(rest) if other else None

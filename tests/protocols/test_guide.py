@@ -30,6 +30,7 @@ from consensus_lab.tui.board.start import Contents
 from consensus_lab.tui.comparison import beside, partners
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.catalogue import catalogue, title_of
+from tests.board.test_after_faults import free, scenes
 from tests.protocols import guide
 from tests.released.test_public_api import private_imports
 from tests.sentences.test_terms import faults
@@ -247,6 +248,23 @@ def test_a_name_in_a_descriptor_that_points_at_nothing_is_reported(installed, ol
 @pytest.mark.parametrize("name", protocols())
 def test_every_name_in_the_descriptors_of_the_course_points_at_something(name):
     refuse_unknown_names(descriptor(name), name)
+
+
+@pytest.mark.parametrize(
+    ("module", "old", "new", "sentence"),
+    [
+        ("__init__", 'Cast("primary-backup"', 'Cast("backup"', "must name its Cast 'primary-backup', not 'backup'"),
+        ("roles", "@dataclass\nclass Primary", "class Primary", "does each role have @dataclass?"),
+    ],
+)
+def test_a_wrong_cast_is_refused_with_its_cause(installed, module, old, new, sentence):
+    file = installed / f"{module}.py"
+    file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+    assert sentence in invoke(f"run {STORY}", code=2)
+
+
+def test_its_timer_has_its_own_words(installed):
+    assert "the wait for the backups at primary, in 1 s" in {scene.timer for scene in scenes(free(NAME, 3))}
 
 
 def test_a_player_that_cannot_be_loaded_stops_no_other_comparison(installed):

@@ -168,7 +168,7 @@ def test_the_tables_name_real_stories_and_each_chapter_has_a_few_marks():
     assert named - {*scenario_files(), *protocols()} == set(), "a protocol.toml names these, but they do not exist"
     for title, names in chapters().items():
         marked = len({*names} & key_stories())
-        assert min(3, len(names)) <= marked <= 4, f"list 3 or 4 key_stories for '{title}' in its protocol.toml"
+        assert min(3, len(names)) <= marked <= 4, f"'{title}' needs 3 or 4 key_stories, or all if it has fewer"
 
 
 @pytest.mark.long

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, message
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 
 
@@ -95,3 +96,4 @@ class OtherOverdue:
 shown(Put, on_arrow=lambda put: f"Put {put.version.value}")
 shown(Kept, on_arrow=lambda kept: f"Kept {kept.version.value}")
 shown(Have, on_arrow=lambda have: f"Have {have.version.value}")
+shown(OtherOverdue, on_clock=lambda *_: tr("the reply timeout"))

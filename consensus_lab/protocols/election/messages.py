@@ -181,3 +181,7 @@ shown(Elected, key_fields=("leader",))
 # The number of a connection would be taken for a server or a round.
 shown(Follow, on_arrow=lambda _: "Follow")
 shown(Welcome, on_arrow=lambda _: "Welcome")
+shown(FinalizeWait, on_clock=lambda *_: tr("the wait for a better vote"))
+shown(NotificationTimeout, on_clock=lambda *_: tr("the wait for votes"))
+shown(ConnectTimeout, on_clock=lambda *_: tr("the attempt to connect"))
+shown(InitLimit, on_clock=lambda *_: tr("the wait for a quorum"))

@@ -111,3 +111,4 @@ def _pinging(kind: Any) -> type[Peer]:
 
 shown(Ping, Tick, heartbeat=True)
 shown(ReadTimeout, on_clock=lambda silence, _: tr("the timeout for {node}", node=silence.peer))
+shown(Tick, on_clock=lambda *_: tr("the next ping"))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 
 
 @message
@@ -75,3 +77,8 @@ class AnswerOverdue:
     """Timer of the caller: the server has not answered."""
 
     seat: str
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(AnswerOverdue, on_clock=lambda *_: tr("the wait for an answer"))

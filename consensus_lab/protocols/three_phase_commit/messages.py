@@ -9,6 +9,8 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Begin, Commit, Prepared, Verdict
 
 __all__ = ["Abort", "Begin", "Commit", "Prepared", "Verdict"]  # the same as in two-phase commit
@@ -266,3 +268,14 @@ class ReportsOverdue:
     """
 
     tx: str
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
+shown(PreAcksOverdue, AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgements"))
+shown(RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
+shown(PreCommitOverdue, on_clock=lambda *_: tr("the wait for PreCommit"))
+shown(CommitOverdue, DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
+shown(ElectionOverdue, on_clock=lambda *_: tr("the wait for a better candidate"))
+shown(ReportsOverdue, on_clock=lambda *_: tr("the wait for state reports"))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 
 Balances = tuple[tuple[str, int], ...]
 """Accounts with their balances, in the order of their names."""
@@ -76,3 +78,8 @@ class Changes:
 @message
 class Overdue:
     """Timer of a client: its transaction takes too long."""
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(Overdue, on_clock=lambda *_: tr("the time limit of an attempt"))

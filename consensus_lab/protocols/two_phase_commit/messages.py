@@ -10,6 +10,8 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
 
 # What three-phase commit takes from here, and the messages with which Paxos Commit agrees on votes.
@@ -183,3 +185,11 @@ class DecisionOverdue:
     """
 
     tx: str
+
+
+# -- for screens and checks, not for the rules -------------------------------------------------------------------------
+
+shown(VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
+shown(AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgements"))
+shown(RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
+shown(DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))

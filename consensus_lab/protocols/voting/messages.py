@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 
 
@@ -60,3 +61,4 @@ class Overdue:
 # The first two kinds of acceptor know no ballots, so figures show a ballot only above its column, where it counts.
 shown(Accept, key_fields=("value",))
 shown(Report, key_fields=("vote",))
+shown(Overdue, on_clock=lambda *_: tr("the time limit of an attempt"))

@@ -1,12 +1,14 @@
 """A branch names what is repeated, late, presumed or overdue, and only then."""
 
 import re
+from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
+from pkgutil import walk_packages
 
 import pytest
 
 from consensus_lab import protocols
-from consensus_lab.board.deck import timer_words
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.saving import trace_text
 from tests.board.test_after_faults import all_said, badges, free, scenes
@@ -60,8 +62,10 @@ def test_a_coordinator_presumes_only_without_a_record():
 
 
 def test_every_timer_of_our_protocols_has_words():
-    sources = "".join(path.read_text(encoding="utf-8") for path in Path(protocols.__file__).parent.rglob("*.py"))
-    assert set(re.findall(r"set_timer\(([A-Z]\w+)", sources)) == set(timer_words())
+    for module in walk_packages(protocols.__path__, f"{protocols.__name__}."):
+        for name in re.findall(r"set_timer\(([A-Z]\w+)", Path(find_spec(module.name).origin).read_text("utf-8")):
+            timer = getattr(import_module(module.name), name)
+            assert hasattr(timer, "on_clock"), f"{timer.__module__} needs a line shown({name}, on_clock=...)"
     assert scenes(free("two-phase-commit", 1))[-1].timer == "the wait for votes at the coordinator, in 2 s"
 
 
