@@ -34,7 +34,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import Names, called, fact, told
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Item, Path, Tree, Watch
 from consensus_lab.scenarios.free.typed import picker_after
-from consensus_lab.scenarios.narration import WAVES, Fold, Poll
+from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.scenarios.user_files import BadInput, suggest
@@ -74,7 +74,7 @@ class Telling(NamedTuple):
         return self._replace(
             captions={at: lines for at, lines in self.captions.items() if at <= shared},
             polls={at: poll for at, poll in self.polls.items() if at < shared},
-            folds={**folds, shared: Fold(), max(shared, left or 0): Fold(detail=WAVES)},
+            folds={**folds, shared: Fold(), max(shared, left or 0): Fold(detail=AS_A_BRANCH)},
             highlighted=None,
             splits=(),
         )

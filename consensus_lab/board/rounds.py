@@ -23,7 +23,7 @@ from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Opener, Phas
 from consensus_lab.board.branch_rounds import content_of as content_of
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import QUIET
-from consensus_lab.scenarios.narration import WAVES, Fold
+from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.moves import StartHeartbeats
@@ -86,8 +86,8 @@ class Sorter:
     def add(self, number: int, before: World, step: WorldStep) -> None:
         """Put the next step into a round."""
         if isinstance(step.choice, StartHeartbeats):
-            self.cut(self._fold._replace(detail=WAVES))
-        if self._fold == ("", WAVES):
+            self.cut(self._fold._replace(detail=AS_A_BRANCH))
+        if self._fold == ("", AS_A_BRANCH):
             self._add_on_branch(number, before, step)
             return
         if not self._fold.sentence and (self._since >= LONGEST or self._fold.detail == "steps"):

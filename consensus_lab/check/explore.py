@@ -376,7 +376,7 @@ def judged(
             aspects |= {asked.aspect}
         except Unseen as unseen:
             invariants = claim.invariants if isinstance(claim, Always) else ()
-            others = tuple(each for each in invariants if each is not unseen.claim)
+            others = tuple(each for each in invariants if each is not unseen.invariant)
             unjudged += (Unjudged(unseen.name, unseen.sentence),)
             if not isinstance(claim, Always) or len(others) in (0, len(invariants)):
                 return Verdict(Ruling.NOT_JUDGED, claim, bound, Progress(), unjudged=unjudged)

@@ -47,12 +47,12 @@ class Unseen(BaseException):
         super().__init__(what)
         self.what = what
         self.advice = advice
-        self.claim: Invariant | None = None  # the one that asked
+        self.invariant: Invariant | None = None  # the one that asked
 
     @property
     def name(self) -> str:
         """The name of the invariant that asked."""
-        return self.claim.name if self.claim else "the goal"
+        return self.invariant.name if self.invariant else "the goal"
 
     @property
     def sentence(self) -> str:
@@ -173,7 +173,7 @@ class Invariant:
         try:
             witness: str | bool | None = self.check(view)
         except Unseen as unseen:
-            unseen.claim = self
+            unseen.invariant = self
             raise
         except (Exception, TimeLimit) as error:
             if isinstance(error, TimeLimit) and not stopped:

@@ -40,11 +40,11 @@ def read_poll(text: str) -> Poll:
 # -- folds -------------------------------------------------------------------------------------------------------------
 # What a story says about its rounds: which stretch is told in one sentence, and which in more detail than usual.
 
-WAVES = "waves"
-DETAILS = ("phases", "all", "steps", WAVES)
+AS_A_BRANCH = "waves"
+DETAILS = ("phases", "all", "steps", AS_A_BRANCH)
 """What `unfold` takes apart: the phases of the protocol; also its quiet messages; every single step.
 
-With WAVES the rounds are those of a branch.
+With AS_A_BRANCH the rounds are those of a branch.
 """
 
 FORMS = {
