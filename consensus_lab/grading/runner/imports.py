@@ -7,6 +7,8 @@ Python's cache goes by second and size, and would miss two saves in one second. 
 from __future__ import annotations
 
 import ast
+import atexit
+import gc
 import os
 import sys
 from contextlib import suppress
@@ -29,6 +31,7 @@ def import_ahead(tests: Path) -> None:
                     with suppress(ModuleNotFoundError):  # `from module import name` may name a module, or anything else
                         import_module(name)
     sys.dont_write_bytecode, os.environ["PYTHONDONTWRITEBYTECODE"] = True, "1"
+    atexit.register(gc.freeze)  # else Python would end with a search for garbage: a tenth of a short grading
 
 
 def import_from_source(folder: str) -> None:
