@@ -31,6 +31,9 @@ from consensus_lab.sim.trace_files import command, keep, not_kept
 SHOWN, WIDTH = 12, 110
 """A message shows this number of the last steps, and this number of columns of each. The trace contains all."""
 LOOK = "Look at it: {command}"
+ASKED = "The case that was tried:"
+PROBE = "__lesson_check__"
+"""`lesson check` sets this name in exercise.py as it is shipped, where no question can have an answer."""
 
 
 class Refuted(AssertionError):
@@ -191,6 +194,19 @@ def rule_that_raised(error: BaseException) -> str:
     """``Class.method`` of the code that raised."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     return frames[-1].f_code.co_qualname if frames else tr("a rule")
+
+
+def not_written(asks: NotImplementedError, question: object) -> NotWritten:
+    """What is said of a rule that still asks its question."""
+    return NotWritten(
+        tr(
+            "not written yet: {rule} asks: {error}\n  {asked} {question}",
+            rule=rule_that_raised(asks),
+            error=translated(str(asks)),
+            asked=tr(ASKED),
+            question=question,
+        )
+    )
 
 
 def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:

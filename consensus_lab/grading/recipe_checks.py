@@ -10,7 +10,7 @@ from typing import Any
 
 from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.findings import Finding, NotJudged, NotWritten, overridden_by, rule_that_raised
+from consensus_lab.grading.findings import Finding, NotJudged, overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.invariant import View
@@ -21,10 +21,7 @@ from consensus_lab.zookeeper.simulation.invariants import clients_of
 
 CALM = "run for 60 s"
 LIBRARY = "consensus_lab."
-ASKED = "The case that was tried:"
 MOST_WATCHERS = 8
-PROBE = "__lesson_check__"
-"""`lesson check` sets this name in exercise.py as it is shipped, where no question can have an answer."""
 
 
 def clients(recipe: Callable[..., Any] | None, number: int = 2, **parameters: Any) -> Cast:
@@ -73,16 +70,3 @@ def _waits_for_its_watches() -> Invariant:
         return None
 
     return Invariant("WAITS", tr("a recipe waits for the watches that it sets"), check)
-
-
-def not_written(asks: NotImplementedError, question: object) -> NotWritten:
-    """What is said of a rule that still asks its question."""
-    return NotWritten(
-        tr(
-            "not written yet: {rule} asks: {error}\n  {asked} {question}",
-            rule=rule_that_raised(asks),
-            error=translated(str(asks)),
-            asked=tr(ASKED),
-            question=question,
-        )
-    )

@@ -20,8 +20,8 @@ from functools import partial
 from typing import Any
 
 from consensus_lab.grading.exercise_checks import trace_of
-from consensus_lab.grading.findings import NotWritten, Refuted, overridden_by
-from consensus_lab.grading.recipe_checks import ASKED, CALM, LIBRARY, PROBE, clients, not_written
+from consensus_lab.grading.findings import ASKED, PROBE, NotWritten, Refuted, not_written, overridden_by
+from consensus_lab.grading.recipe_checks import CALM, LIBRARY, clients
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated

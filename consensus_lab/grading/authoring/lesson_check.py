@@ -24,9 +24,9 @@ from consensus_lab.grading.authoring.wrong_answers import (
     wrong_answers,
 )
 from consensus_lab.grading.exercise_text import Function, parse
+from consensus_lab.grading.findings import PROBE
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson
-from consensus_lab.grading.recipe_checks import PROBE
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.control import is_crash

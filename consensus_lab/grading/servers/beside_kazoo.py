@@ -16,8 +16,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from kazoo.client import KazooClient
 
-from consensus_lab.grading.findings import Refuted, overridden_by
-from consensus_lab.grading.recipe_checks import ASKED, not_written
+from consensus_lab.grading.findings import ASKED, Refuted, not_written, overridden_by
 from consensus_lab.grading.servers import has_server
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import KazooState, Watcher, ZooKeeper, again

@@ -16,9 +16,8 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
-from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.findings import ASKED, Refuted, not_written
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.recipe_checks import ASKED, not_written
 from consensus_lab.grading.servers.aimed_faults import Failed, Faults
 from consensus_lab.grading.servers.ensemble_clients import Work
 from consensus_lab.grading.servers.trial_process import SIZE, Outcome, begin_trial, judge_and_end, outcome_of

@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.grading.findings import Finding, NeverEnds, Refuted
+from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written
 from consensus_lab.grading.promises.common_errors import with_advice
 from consensus_lab.grading.promises.recipes.game import Game
 from consensus_lab.grading.promises.recipes.promise import Broken
 from consensus_lab.grading.promises.recipes.run import Run, Step
-from consensus_lab.grading.recipe_checks import LIBRARY, not_written
+from consensus_lab.grading.recipe_checks import LIBRARY
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line

@@ -18,7 +18,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.promises.recipes.workers.promises import COUNT, MASTER, RESULTS, TASKS, WORKER, chosen
+from consensus_lab.grading.promises.recipes.workers import COUNT, MASTER, RESULTS, TASKS, WORKER, chosen
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose as choose_language
 from consensus_lab.language.sentences import tr, translated

@@ -18,12 +18,8 @@ from typing import NoReturn
 
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.judged import tally
+from consensus_lab.grading.promises.recipes.workers import COUNT, MASTER, RESULTS, TASKS, WORKER
 from consensus_lab.grading.promises.recipes.workers.promises import (
-    COUNT,
-    MASTER,
-    RESULTS,
-    TASKS,
-    WORKER,
     not_chosen,
     not_final,
     not_of_do,

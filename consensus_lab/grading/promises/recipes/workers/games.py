@@ -20,13 +20,10 @@ from consensus_lab.grading.promises.recipes.game import ClientMove, Game
 from consensus_lab.grading.promises.recipes.promise import Act, Broken, Dice
 from consensus_lab.grading.promises.recipes.report import Replay, Retold, refute
 from consensus_lab.grading.promises.recipes.run import RecipeCall, Run, Step
+from consensus_lab.grading.promises.recipes.workers import COUNT, MASTER, RESULTS, WORKER
 from consensus_lab.grading.promises.recipes.workers.promises import (
-    COUNT,
     ECHO,
     LEDGERS,
-    MASTER,
-    RESULTS,
-    WORKER,
     Began,
     Chose,
     DoesEachTask,

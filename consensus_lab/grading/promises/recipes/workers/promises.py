@@ -13,12 +13,11 @@ from weakref import WeakKeyDictionary
 
 from consensus_lab.grading.promises.recipes.promise import Broken, Promise, brief
 from consensus_lab.grading.promises.recipes.run import Change, RecipeCall, Run, Tree
+from consensus_lab.grading.promises.recipes.workers import COUNT, MASTER, RESULTS, TASKS, WORKER, chosen
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.simulation.called import Caller
 from consensus_lab.zookeeper.simulation.messages import Create
 
-TASKS, RESULTS, COUNT = "/tasks", "/results", "/count"
-MASTER, WORKER = "master", "worker"
 ECHO = b"echo "  # if the data of a task begins with this, its result is the rest
 
 
@@ -42,12 +41,6 @@ class Began(NamedTuple):
 class Finished:
     task: str
     result: bytes
-
-
-def chosen(offered: Iterable[str], turn: int) -> str:
-    """The workers take turns, so a master that asks again for the same task gets another one."""
-    names = sorted(offered)
-    return names[turn % len(names)] if names else ""
 
 
 def process_of(worker: object) -> str:
