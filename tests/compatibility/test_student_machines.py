@@ -26,12 +26,12 @@ async def step_and_save():
 
 asyncio.run(step_and_save())
 """
-IN_A_HURRY = "from consensus_lab.grading.runner import process_limits\nprocess_limits.SPAN_BY_THE_CLOCK = 2.0\n"
+IN_A_HURRY = "from consensus_lab.grading.runner import process_limits\nprocess_limits.SPAN_BY_THE_CLOCK = 5.0\n"
 
 
 def python(system: str, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
     """Run Python there. On Windows, what is printed into a pipe is in GBK, as in China."""
-    encoding = "gbk" if system == "windows" else "utf-8"
+    encoding = "gbk" if system.endswith("windows") else "utf-8"
     surroundings = os.environ | {"PYTHONPATH": str(Path(__file__).parent / system), "PYTHONIOENCODING": encoding}
     return subprocess.run(
         [sys.executable, *words], cwd=folder, env=surroundings, capture_output=True, encoding=encoding, check=False
@@ -88,9 +88,13 @@ def test_every_test_with_a_real_server_is_marked(lesson: str):
 
 
 def test_on_windows_a_call_that_never_returns_fails_its_exercise(tmp_path: Path):
+    """The limit is shortened when Python starts, because the watchdog is set before the student's file is loaded."""
+    (system := tmp_path / "windows").mkdir()
+    simulation = (Path(__file__).parent / "windows" / "sitecustomize.py").read_text("utf-8")
+    (system / "sitecustomize.py").write_text(simulation + IN_A_HURRY, "utf-8")
     rule = "    def send_request(self, *given):\n        __import__('time').sleep(1e6)\n"
-    head = '"""Lesson 00_ping"""\n' + IN_A_HURRY + find_lesson("00").read("solution.py")
-    code, said, _ = graded("windows", tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
+    head = '"""Lesson 00_ping"""\n' + find_lesson("00").read("solution.py")
+    code, said, _ = graded(str(system), tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
     assert code == 1
     assert "calls something that does not return" in said
 
