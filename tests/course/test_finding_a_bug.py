@@ -9,7 +9,9 @@ from collections import defaultdict
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from consensus_lab.cli import main
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.grading.failing_case import store, stored
@@ -35,6 +37,11 @@ def lab(*words, typed=""):
     return done.returncode, done.stdout + done.stderr
 
 
+def graded(file, number):
+    """What `grade` prints. Only the commands that play a case again need a process of their own."""
+    return CliRunner().invoke(main, ["grade", str(file), str(number)]).output
+
+
 def begun(name, folder):
     lesson = find_lesson(name)
     return start(lesson, folder / lesson.name).exercise, lesson.read("solution.py")
@@ -55,7 +62,7 @@ def test_the_chapter_shows_what_the_commands_print(tmp_path):
     wrong = right.replace(TIMER, "Question())")
     assert textwrap.indent(rule, "    ") in wrong
     file.write_text(with_line(wrong, "breakpoint()"))
-    _, report = lab("grade", file, 2)
+    report = graded(file, 2)
     assert_shows(first + "... 2 --again ... Grading skips the breakpoint", report)
     (trace,) = file.parent.glob("*/Loss*.trace")
     code, output = lab("grade", file, 2, "--again", typed="p 42 + __import__('sys').flags.hash_randomization\nq\n")
@@ -143,7 +150,7 @@ def test_what_a_report_leaves_out_is_counted():
 def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
     file, right = begun("20_commit", tmp_path)
     file.write_text(right.replace("self.verdict = record", "self.verdict = record if self.prepared else Abort()"))
-    assert_shows("Question: sends Abort ... gets s1's Abort", lab("grade", file, 2)[1])
+    assert_shows("Question: sends Abort ... gets s1's Abort", graded(file, 2))
     (trace,) = file.parent.glob("*/Loss*.trace")
     for _, output in (lab("grade", file, 2, "--again"), lab("replay", trace)):
         assert re.search(r"count: force Commit[^=]*= s1: verdict=Abort", output)
@@ -170,7 +177,7 @@ def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_eithe
 def test_a_generated_case_has_the_step_numbers_of_its_report_and_is_found_without_its_number(tmp_path):
     file, right = begun("04_multi_paxos", tmp_path / "my work")
     file.write_text(right.replace("last.number < request", "last.number != request"))
-    steps = re.findall(r"(?m)^ +(\d+)  (s1 says .*)", lab("grade", file, 5)[1])
+    steps = re.findall(r"(?m)^ +(\d+)  (s1 says .*)", graded(file, 5))
     assert len(steps) == 3
     _, output = lab("grade", file, "--step", steps[1][0], typed="p self.applied, request.number\nc\n")
     assert_shows("Step {}: {} ... (Pdb) (2, 2)".format(*steps[1]), output)

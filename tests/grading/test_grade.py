@@ -205,12 +205,6 @@ def test_a_test_killed_by_the_system_is_run_again_and_then_counts_as_not_judged(
     assert told.startswith("Some tests could not be judged. What has passed before still counts. Try again: ")
 
 
-def test_a_file_that_never_ends_loading_is_an_error_within_seconds(tiny: Lesson):
-    report = graded(tiny, "return n", before="while True: pass")
-    assert statuses(report) == ["error"] * 3
-    assert "submission.py, line 1: TimeLimit: it ran for 2 seconds" in report.errors[0]
-
-
 def test_the_output_of_a_submission_is_in_the_report(tiny: Lesson):
     report = graded(tiny, "print(f'{n=}'); return n")
     assert [result.printed for result in report.results] == ["n=1\n", "n=2\n", ""]
@@ -376,7 +370,7 @@ def test_reports_for_other_programs_are_strict_by_default(here: Path):
     file.write_text("".join(lines), "utf-8")
     outputs = {}
     for how in ((), ("--strict",), ("--lenient",)):
-        shown = invoke("grade", str(file), *how, "--json", "own.json", "--report", "gradescope", "scores.json")
+        shown = invoke("grade", str(file), "1", *how, "--json", "own.json", "--report", "gradescope", "scores.json")
         assert "Answered by the library's own rule: CountingCoordinator" in shown.output
         outputs[how] = [json.loads((here / name).read_text())["score"] for name in ("own.json", "scores.json")]
     own, given = outputs[()]
@@ -398,7 +392,8 @@ def test_the_coverage_of_a_lessons_tests_is_shown_on_request(tmp_path: Path):
 
 
 @pytest.mark.parametrize("handler", ["except Exception", "except"])
-def test_a_loop_with_a_broad_handler_does_not_outlast_the_time_limit(tiny: Lesson, handler: str):
+def test_a_file_that_never_ends_loading_is_an_error_even_with_a_broad_handler(tiny: Lesson, handler: str):
     stubborn = f"def spin():\n    while True: pass\nwhile True:\n    try: spin()\n    {handler}: pass"
     report = graded(tiny, "return n", before=stubborn)
+    assert statuses(report) == ["error"] * 3
     assert "submission.py, line 2: TimeLimit: it ran for 2 seconds" in report.errors[0]

@@ -6,7 +6,9 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.grading.authoring import lesson_check
 from consensus_lab.grading.authoring.lesson_check import LessonReport, as_shipped, check_lesson
+from consensus_lab.grading.authoring.wrong_answers import wrong_answers
 from consensus_lab.grading.lessons import Lesson, lesson_in
 
 pytestmark = pytest.mark.long
@@ -26,13 +28,18 @@ def lesson(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lesson:
 
 
 def checked(lesson: Lesson, **equivalent: str) -> LessonReport:
+    """Of the wrong answers that are made by machine, only those are tried that the list names."""
     entries = "\n".join(f"### {what}\n{reason}\n" for what, reason in equivalent.items())
     (lesson.folder / "equivalent.md").write_text(f"# Equivalent\n\n## CountingServer\n\n{entries}", "utf-8")
-    return check_lesson(lesson, only="CountingServer", workers=2)
+    tried = [answer for answer in wrong_answers(lesson) if answer.is_written or answer.what in equivalent]
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(lesson_check, "wrong_answers", lambda _: tried)
+        return check_lesson(lesson, only="CountingServer")
 
 
 def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson):
-    assert [answer.what for answer in checked(lesson).accepted] == [WRONG]
+    report = check_lesson(lesson, only="CountingServer", workers=2)
+    assert [answer.what for answer in report.accepted] == [WRONG]
     assert checked(lesson, **{WRONG: "There are always four servers."}).is_good
 
 

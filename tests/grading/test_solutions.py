@@ -28,7 +28,7 @@ def test_no_solution_calls_the_library_for_its_answer(lesson: Lesson):
     assert list(borrowed(Workbook(lesson, lesson.folder / SOLUTIONS))) == []
 
 
-@pytest.mark.sample("01", "11")  # test_lessons.py grades the solutions of all lessons
+@pytest.mark.sample("01")  # test_lessons.py grades the solutions of all lessons
 @pytest.mark.parametrize("lesson", LESSONS)
 def test_the_solutions_earn_all_points_without_calling_the_library(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)

@@ -114,6 +114,7 @@ def shown(fresh: Path, tmp_path: Path) -> Iterator[Callable[[str, str], str]]:
             patience = time.monotonic() + 60
             while text not in (screen := ask("capture-pane", "-p")) and time.monotonic() < patience:
                 assert "no server" not in screen, f"{command} has ended"
+                time.sleep(0.1)
             return screen
 
         yield shown
@@ -163,26 +164,21 @@ def test_a_scenario_runs(run: Run):
     assert (ran.returncode, ran.stderr) == (0, "")
 
 
-def test_a_lesson_starts_and_is_graded(run: Run, tmp_path: Path):
+def test_a_lesson_is_graded_and_its_failure_opens_at_its_step(run: Run, shown: Callable[..., str], tmp_path: Path):
     started = run("consensus-lab", "learn", "start", "two-phase-commit")
     assert (started.returncode, started.stderr) == (0, "")
     assert (tmp_path / "empty" / "01_two_phase_commit" / "exercise.py").is_file()
     graded = run("consensus-lab", "grade", "01_two_phase_commit")
     assert (graded.returncode, graded.stderr) == (1, "")
     assert "not written yet: CountingCoordinator.count_vote asks: " in graded.stdout
-
-
-def test_a_failure_opens_at_its_step(run: Run, shown: Callable[[str, str], str]):
-    run("consensus-lab", "learn", "start", "two-phase-commit")
-    graded = run("consensus-lab", "grade", "two-phase-commit").stdout
-    command = re.search(r"Look at it: (consensus-lab play \S+ --step (\d+))$", graded, re.MULTILINE)
+    command = re.search(r"Look at it: (consensus-lab play \S+ --step (\d+))$", graded.stdout, re.MULTILINE)
     assert command is not None
     step = f"step {command[2]}/{command[2]}"
     assert step in shown(f"{command[1]} --view steps", step)
 
 
 def test_a_lesson_that_was_never_started_is_graded_as_it_was_shipped(run: Run, fresh: Path, tmp_path: Path):
-    graded = run("consensus-lab", "grade", "two-phase-commit")
+    graded = run("consensus-lab", "grade", "two-phase-commit", "1")
     assert (graded.returncode, graded.stderr) == (1, "")
     assert "consensus-lab play .consensus-lab/CountingCoordinator-" in graded.stdout
     assert list((tmp_path / "empty" / ".consensus-lab").glob("*.trace"))

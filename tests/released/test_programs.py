@@ -3,10 +3,13 @@
 import shutil
 import subprocess
 import sys
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner, Result
 
+from consensus_lab.cli import main
 from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
 
 pytestmark = pytest.mark.long
@@ -22,6 +25,11 @@ def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
+def invoke(command: str, folder: Path) -> Result:
+    with chdir(folder):
+        return CliRunner().invoke(main, command.split())
+
+
 @pytest.fixture
 def lesson(tmp_path: Path) -> Path:
     """The folder of a student who has passed the first exercise, failed the second, and read a hint for the third."""
@@ -34,11 +42,11 @@ def test_a_program_finds_everything_by_its_old_paths():
 
 
 def test_a_lesson_knows_its_progress_and_is_graded(lesson: Path):
-    assert "1/7 passed" in run("-m", "consensus_lab", "learn", "list", folder=lesson).stdout
-    hint = run("-m", "consensus_lab", "learn", "hint", ".", "3", folder=lesson).stdout
+    assert "1/7 passed" in invoke("learn list", lesson).stdout
+    hint = invoke("learn hint . 3", lesson).stdout
     assert "1 more: ask again." in hint, "one was read before"
-    graded = run("-m", "consensus_lab", "grade", ".", folder=lesson)
-    assert graded.returncode == 1
+    graded = invoke("grade .", lesson)
+    assert graded.exit_code == 1
     assert "passed 5/5 1 CountingCoordinator" in " ".join(graded.stdout.split())
 
 
@@ -61,10 +69,10 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
 
 def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
     project = Path(shutil.copytree(THIRD / "project", tmp_path / "project"))
-    assert "1/5 passed" in run("-m", "consensus_lab", "learn", "list", folder=project).stdout
-    assert "1 more: ask again." in run("-m", "consensus_lab", "learn", "hint", ".", "2", folder=project).stdout
-    graded = run("-m", "consensus_lab", "grade", ".", "1", folder=project)
-    assert (graded.returncode, "15 of 15 points" in graded.stdout) == (0, True)
+    assert "1/5 passed" in invoke("learn list", project).stdout
+    assert "1 more: ask again." in invoke("learn hint . 2", project).stdout
+    graded = invoke("grade . 1", project)
+    assert (graded.exit_code, "15 of 15 points" in graded.stdout) == (0, True)
 
 
 @pytest.mark.parametrize(
