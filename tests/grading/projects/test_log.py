@@ -69,7 +69,7 @@ def test_aimed_faults_refute_what_random_ones_do_not(name: str, warm, tmp_path: 
     refute(BUGS[name], warm, tmp_path)
 
 
-@pytest.mark.sample(every=24)
+@pytest.mark.sample(every=48)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)

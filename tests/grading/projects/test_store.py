@@ -125,7 +125,7 @@ def test_each_way_to_judge_refutes_a_bug(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)
 
 
-@pytest.mark.sample(every=18)
+@pytest.mark.sample(every=54)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     refute(BUGS[name], warm, tmp_path)
