@@ -9,7 +9,9 @@ PATIENCE = 120.0  # seconds, after which what never came is a failure; what come
 
 
 def until(happened: Callable[[], object]) -> None:
-    """Ask again and again until it has. The question itself must take its time, as one to a server does."""
-    late = time.monotonic() + PATIENCE
+    """Ask again and again until it has. The pauses grow, so that a long wait takes no core from the other tests."""
+    begun = time.monotonic()
     while not happened():
-        assert time.monotonic() < late, "it never happened"
+        waited = time.monotonic() - begun
+        assert waited < PATIENCE, "it never happened"
+        time.sleep(min(waited / 20, 0.05))

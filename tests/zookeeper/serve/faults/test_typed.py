@@ -141,7 +141,7 @@ def test_without_a_recording_and_after_kill_9_nothing_is_left_not_even_a_paused_
         finally:
             typed.limit.cancel()
             typed.process.kill()
-    until(lambda: time.sleep(0.05) or not (folder.exists() or listens(port) or listens(port + 1)))
+    until(lambda: not (folder.exists() or listens(port) or listens(port + 1)))
 
 
 def listens(port: int) -> bool:

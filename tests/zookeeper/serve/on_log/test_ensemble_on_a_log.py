@@ -68,7 +68,7 @@ def own(tmp_path: Path) -> Path:
 
 def told_to_the_end(followed, steps: list) -> str:
     """The sentences of the board, once all servers have ended."""
-    until(lambda: time.sleep(0.05) or steps.extend(followed.news()) or not followed.goes_on())
+    until(lambda: steps.extend(followed.news()) or not followed.goes_on())
     deck = Deck(followed.start, steps, Telling(boards=followed.boards))
     return " ".join(deck.sentence(at) for at in range(1, deck.last + 1))
 
@@ -143,7 +143,7 @@ def test_the_servers_end_when_the_command_is_killed_also_a_paused_one(tmp_path: 
             typed.limit.cancel()
             typed.process.kill()
     assert len(servers) == 3  # the third is the janitor, which must end, too
-    until(lambda: time.sleep(0.05) or not any(map(runs, servers)))
+    until(lambda: not any(map(runs, servers)))
 
 
 def runs(pid: str) -> bool:
