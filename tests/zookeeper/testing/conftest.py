@@ -1,5 +1,6 @@
 """In a user's project the plugin keeps its servers until pytest ends. Our run is long, so they end with each module."""
 
+import gc
 from contextlib import ExitStack
 
 import pytest
@@ -12,3 +13,11 @@ from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all test
 def _zookeeper_kept():
     with ExitStack() as endings:
         yield Kept(endings)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _few_objects():
+    """`lose_each_answer` looks for kazoo's clients among all objects after each run. Hide those of our other tests."""
+    gc.freeze()
+    yield
+    gc.unfreeze()
