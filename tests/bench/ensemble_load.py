@@ -27,7 +27,10 @@ LOAD = ("-c", "32", "-w", "64", "-k", "50")  # connections, requests in flight o
 SECONDS, WARM_UP = "4", "3"
 KILLS = 3
 LOOK_EVERY = 0.02  # seconds
-AS_INSTALLED = ("-Xmx1g", "-XX:-UseSerialGC", "-XX:TieredStopAtLevel=4")
+AS_INSTALLED = (
+    *("-Xmx1g", "-XX:TieredStopAtLevel=4", "-XX:CompileThresholdScaling=1", "-XX:-UseSerialGC", "-XX:+UsePerfData"),
+    "-XX:+BytecodeVerificationRemote",
+)
 """Apache's servers run as their own script starts them, and not with the flags that let tests start quickly."""
 
 HEADINGS = ("Apache/s", "ours/s", "ratio", "leader µs", "follower µs", "other µs", "MiB")

@@ -17,7 +17,7 @@ from consensus_lab.zookeeper.serve.layout import create_home, member_line, write
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from tests.patience import PATIENCE
 from tests.ports import free_ports
-from tests.zookeeper.serve.apache import JARS
+from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE = "o", "a"
@@ -63,7 +63,7 @@ class Ensemble:
         command = [sys.executable, "-m", "consensus_lab", "zk", "serve"]
         if self.kinds[sid - 1].lower() == APACHE:
             classes = f"{os.environ['ZK_JARS']}/*" if "ZK_JARS" in os.environ else JARS
-            quick = ("-Xmx400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *self.java)
+            quick = ("-Xmx400m", *QUICK, *self.java)
             command = ["java", *quick, "-cp", classes, "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
         with (home / "log").open("ab") as log:
             command = [*self.inside(sid), *command, str(home / "zoo.cfg")]

@@ -29,7 +29,7 @@ from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.shell.text import EVENTS, STATES
 from tests.conftest import missing, needs
 from tests.interop.server import server_process
-from tests.zookeeper.serve.apache import JAR, JARS, apache
+from tests.zookeeper.serve.apache import JAR, JARS, QUICK, apache
 
 pytestmark = pytest.mark.long
 
@@ -245,7 +245,7 @@ def test_each_call_returns_the_same_as_in_java(tmp_path: Path, server_of: Any) -
     with server_of(tmp_path, "extendedTypesEnabled=true") as server:
         servers = f"127.0.0.1:{server.port}"
         asyncio.run(make(servers, "/java"))
-        quick = (needs("java"), "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+        quick = (needs("java"), "-Xmx128m", *QUICK)
         command = [*quick, "-cp", JARS, str(PROGRAM), f"{servers}/java"]
         java = subprocess.run(command, input="\n".join(CALLS), capture_output=True, text=True, check=False)
         asyncio.run(make(servers, "/ours"))

@@ -11,7 +11,7 @@ from tests.interop.both import on_both
 from tests.interop.commands import Dialogue, dialogue
 from tests.interop.server import server_process
 from tests.interop.watching import deleted_in_the_end
-from tests.zookeeper.serve.apache import JAR, JARS, reserved_port
+from tests.zookeeper.serve.apache import JAR, JARS, QUICK, reserved_port
 from tests.zookeeper.serve.stores import make_store
 
 pytestmark = pytest.mark.long
@@ -34,7 +34,7 @@ def client_of(port: int, *properties: str) -> tuple[str, ...]:
     jvm = needs("java")
     if not JAR.exists():
         missing("needs Apache ZooKeeper: apt install zookeeper")
-    quick = ("-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+    quick = ("-Xmx128m", *QUICK)
     told = [f"-D{told}" for told in properties]
     return jvm, *quick, *told, "-cp", JARS, "org.apache.zookeeper.ZooKeeperMain", "-server", f"127.0.0.1:{port}"
 

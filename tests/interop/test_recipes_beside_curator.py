@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.recipes.services import Instance, instances
 from tests.conftest import missing, needs
 from tests.interop.commands import dialogue
 from tests.patience import PATIENCE
-from tests.zookeeper.serve.apache import JARS
+from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.serving import serving
 
 pytestmark = pytest.mark.long
@@ -38,7 +38,7 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
     if not all(jar.exists() for jar in CURATOR):
         missing("needs Curator: apt install libcurator-recipes-java libcurator-discovery-java")
     needs("javac")
-    java = (needs("java"), "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+    java = (needs("java"), "-Xmx128m", *QUICK)
     jars = ":".join(map(str, (*CURATOR, JARS)))
     with (
         serving(tmp_path_factory.mktemp("curator")) as server,

@@ -20,6 +20,12 @@ JAR = Path("/usr/share/java/zookeeper.jar")
 MORE = ("netty-codec", "netty-resolver", "netty-transport-native-unix-common", "servlet-api")
 JARS = ":".join(map(str, (JAR, *(JAR.with_name(f"{name}.jar") for name in MORE))))
 """Its own list leaves out what TLS and the admin server need besides."""
+QUICK = (
+    *("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10", "-XX:+UseSerialGC", "-XX:-UsePerfData"),
+    *("-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"),
+)
+"""Options for a JVM that lives for seconds: it compiles little, and does not verify the classes that it loads.
+`AS_INSTALLED` in tests/bench/ensemble_load.py must undo each of them."""
 
 LISTENS = 0.05  # seconds between two looks whether it serves, unless it ends meanwhile
 
@@ -52,7 +58,7 @@ def apache(folder: Path, *lines: str, java: tuple[str, ...] = ()) -> Iterator[Ap
     if not JAR.exists():
         missing("needs Apache ZooKeeper: apt install zookeeper")
     config, log = folder / "apache.cfg", folder / "apache.log"
-    quick = ("-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+    quick = ("-Xmx256m", *QUICK)
     command = [jvm, *quick, *java, "-cp", JARS, "org.apache.zookeeper.server.ZooKeeperServerMain", str(config)]
     with reserved_port() as port:
         given = [f"dataDir={folder / 'data'}", f"clientPort={port}", "clientPortAddress=127.0.0.1"]
