@@ -213,8 +213,6 @@ class LeaveDialog(ChooseDialog[bool]):
 class AskNumber(Dialog[int]):
     """Asks for a whole number."""
 
-    BINDINGS = [Binding("escape", "dismiss(None)", "close")]
-
     def __init__(self, title: str, question: str) -> None:
         super().__init__(title, tr("⏎ goes · esc closes"))
         self.question = question

@@ -27,6 +27,12 @@ class Diagram(Vertical):
     ALLOW_MAXIMIZE = True
 
 
+class FixedFooter(Footer):
+    async def recompose(self) -> None:
+        if not self.children:  # Textual asks at each change of focus, but every pane has the same keys
+            await super().recompose()
+
+
 class SteppingScreen(Screen[None]):
     """Shows a view model. The app handles the keys; a click on a line reaches it as a message."""
 
@@ -59,11 +65,10 @@ class SteppingScreen(Screen[None]):
                     yield Branches()
         yield Why()
         yield Hint("hint")
-        yield Footer(show_command_palette=True)
+        yield FixedFooter(show_command_palette=True)
 
     def on_mount(self) -> None:
-        for pane in self.query("#bar, #status, #heads, #hint").results(Pane):
-            pane.can_focus = False
+        self.query_one(LaneHeads).can_focus = False
         self.query_one(SpaceTimeView).focus()
 
     def on_screen_resume(self) -> None:
