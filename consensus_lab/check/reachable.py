@@ -72,7 +72,7 @@ def reachable(
     A choice is taken only where it is `allowed`.
     """
     start = (world, Counter(budgets or {}))
-    seen = {(identity(world), _spent(start[1])): 0}
+    seen = {(identity(world), frozenset(start[1].items())): 0}
     found = [start]
     edges: list[Edge] = []
     for index, (before, left) in enumerate(found):  # grows while it is walked
@@ -81,7 +81,7 @@ def reachable(
                 continue
             after = before.take(choice)
             rest = left - Counter([choice.verb])
-            key = (identity(after), _spent(rest))
+            key = (identity(after), frozenset(rest.items()))
             if key not in seen:
                 if len(found) == limit:
                     return Explored(tuple(w for w, _ in found), tuple(edges), complete=False)
@@ -97,10 +97,6 @@ def _choices(world: World, left: Counter[str]) -> Iterator[Choice]:
     yield from (move for move in world.moves() if move.verb in UNLIMITED or move.verb in affordable)
     if affordable - {"fire"}:
         yield from every_fault(world, affordable)
-
-
-def _spent(left: Counter[str]) -> Hashable:
-    return frozenset(left.items())
 
 
 # -- when two worlds are one -------------------------------------------------------------------------------------------
