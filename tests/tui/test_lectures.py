@@ -23,6 +23,7 @@ def plain(text: str) -> str:
     return " ".join(text.replace("│", " ").split())
 
 
+@pytest.mark.sample("size0", "size1")
 @pytest.mark.parametrize("size", SIZES)
 def test_why_two_phase_commit_blocks(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "two-phase-commit/coordinator-crashes-undecided") as lab:
@@ -33,6 +34,7 @@ def test_why_two_phase_commit_blocks(size: tuple[int, int], tmp_path: Path) -> N
         shows(lab, "blocked: p1 and p2 wait for the decision of coordinator, which is down")
 
 
+@pytest.mark.sample("size0", "size2")
 @pytest.mark.parametrize("size", SIZES)
 def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "paxos/duel") as lab:
@@ -52,6 +54,7 @@ def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> 
         assert "Accept 2.p1" in text, "the ballot stands on the arrow"
 
 
+@pytest.mark.sample("size0", "size3")
 @pytest.mark.parametrize("size", SIZES)
 def test_how_zab_recovers_after_its_leader_dies(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "zab/commit-survives") as lab:
