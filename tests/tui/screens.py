@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import io
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from functools import wraps
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import textual.app
 import textual.pilot
 from rich.console import Console
 from textual import events
+from textual._compositor import Compositor
 from textual._wait import wait_for_idle
 from textual.pilot import Pilot
 from textual.widgets import Footer
@@ -50,6 +53,18 @@ async def nothing_is_ready() -> None:
 
 
 textual.app.wait_for_idle = textual.pilot.wait_for_idle = idle
+render_update = Compositor.render_update
+
+
+@contextmanager
+def without_frames() -> Iterator[None]:
+    """In this block the screen is laid out as always, but painted only when `screen_text` looks at it.
+
+    Half of an app's time goes into frames that no terminal gets. Painting them shows that a screen in the middle of a
+    change can be drawn, so use this only on a way that other tests take with all of its frames.
+    """
+    with patch.object(Compositor, "render_update", lambda *_, **__: None):
+        yield
 
 
 def screen_text(app: SteppingApp) -> str:
@@ -59,7 +74,7 @@ def screen_text(app: SteppingApp) -> str:
         width=width, height=height, file=io.StringIO(), record=True, legacy_windows=False, safe_box=False,
         color_system=None,
     )  # fmt: skip
-    console.print(app.screen._compositor.render_update(full=True))
+    console.print(render_update(app.screen._compositor, full=True))
     lines = console.export_text(styles=False).splitlines()
     return "\n".join(line.rstrip() for line in lines).rstrip() + "\n"
 
@@ -68,12 +83,17 @@ def screen_text(app: SteppingApp) -> str:
 async def running(
     session: Session, size: tuple[int, int] = (120, 40), *, view: str = "steps", questions: bool = False
 ) -> AsyncIterator[tuple[SteppingApp, Pilot[None]]]:
-    """The app in a terminal of this size, painted once. It asks the questions of a story only if told to."""
+    """The app in a terminal of this size, painted once. It asks the questions of a story only if told to.
+
+    The frames before that are painted by the tests with a real terminal, and by the random walk.
+    """
     if not questions:
         session.polls.clear()
     app = SteppingApp(session, view=view)
-    async with app.run_test(size=size) as pilot:
-        await settled(app, pilot)
+    async with AsyncExitStack() as stack:
+        with without_frames():
+            pilot = await stack.enter_async_context(app.run_test(size=size))
+            await settled(app, pilot)
         yield app, pilot
 
 
@@ -91,10 +111,17 @@ async def settled(app: SteppingApp, pilot: Pilot[None]) -> None:
 
 
 async def do(app: SteppingApp, pilot: Pilot[None], *actions: str) -> None:
-    """Run actions, as their keys would, and wait until all is painted, also the footer, which is made anew."""
+    """Run actions, as their keys would, and wait until all is painted."""
     for action in actions:
         assert await app.run_action(action), f"there is no action {action}"
     await settled(app, pilot)
+
+
+async def typed(app: SteppingApp, pilot: Pilot[None], *keys: str) -> None:
+    """Press many keys, and paint only what the last one leaves."""
+    with without_frames():
+        await pilot.press(*keys)
+        await settled(app, pilot)
 
 
 async def press(app: SteppingApp, key: str, happened: Callable[[SteppingApp], bool], turns: int = 100_000) -> None:
@@ -124,11 +151,20 @@ def scenario(name: str = "commits") -> Session:
 
 
 def on_screen(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
-    """Run an async test to its end."""
+    """Run an async test to its end.
+
+    Each line that Textual draws is some twenty objects. At the usual threshold those of a running app would reach the
+    oldest generation, and the garbage collector would soon walk over all that the process holds, which takes seconds.
+    """
 
     @wraps(test)
     def run(*args: Any, **keywords: Any) -> None:
-        asyncio.run(test(*args, **keywords))
+        usual = gc.get_threshold()
+        gc.set_threshold(1_000_000)
+        try:
+            asyncio.run(test(*args, **keywords))
+        finally:
+            gc.set_threshold(*usual)
 
     return run
 

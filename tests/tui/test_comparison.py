@@ -10,7 +10,7 @@ from consensus_lab.sim import Crash
 from consensus_lab.tui.comparison import beside, partners
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import Session
-from tests.tui.screens import SIZES, on_screen, running, scenario, screen_text
+from tests.tui.screens import SIZES, on_screen, running, scenario, screen_text, typed
 from tests.tui.test_reload import UNWILLING, written
 
 
@@ -47,7 +47,7 @@ def test_no_invariant_is_violated_before_the_client_asks() -> None:
 @on_screen
 async def test_two_protocols_under_the_same_faults_take_their_steps_together() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):
-        await pilot.press("m", *"paxos", "space", *"before", "enter")
+        await typed(app, pilot, "m", *"paxos before", "enter")
         await pilot.pause()
         for _ in range(8):
             await pilot.press("right")

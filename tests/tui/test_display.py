@@ -52,7 +52,7 @@ async def test_the_offered_panes_are_shown_and_follow_the_steps(size: str) -> No
     async with running(session_of(CAST, 2), SIZES[size]) as (app, pilot):
         await do(app, pilot, "forward")
         seen = screen_text(app)
-        for _ in range(8):
+        for _ in app.stepping.arrangement.turns:
             await do(app, pilot, "view")
             seen += screen_text(app)
         assert "c2 ▸ take the lock" in seen

@@ -25,6 +25,7 @@ from tests.tui.screens import (
     scenario,
     screen_text,
     take_away,
+    without_frames,
 )
 
 GOLDEN = Path(__file__).parent / "golden"
@@ -97,14 +98,15 @@ async def test_every_key_works_whichever_pane_has_the_focus() -> None:
     """Each key is pressed in another pane. No pane has keys of its own."""
     async with running(scenario(), (180, 42)) as (app, pilot):  # the smallest that shows all of them
         assert [pane for pane in app.stepping.query(Pane) if pane._bindings.key_to_bindings] == []
-        for (key, happened), pane in zip(EFFECT_OF.items(), cycle(PANES), strict=False):
+        with without_frames():  # other tests look at the screen
+            for (key, happened), pane in zip(EFFECT_OF.items(), cycle(PANES), strict=False):
+                await begin_again(app, pilot)
+                app.stepping.query_one(f"#{pane}").focus()
+                assert not happened(app), f"{key}: nothing would be seen"
+                with app.batch_update():
+                    await press(app, key, happened)
+                assert happened(app), f"{key} does nothing in {pane}"
             await begin_again(app, pilot)
-            app.stepping.query_one(f"#{pane}").focus()
-            assert not happened(app), f"{key}: nothing would be seen"
-            with app.batch_update():  # other tests look at the screen: here it need not be painted
-                await press(app, key, happened)
-            assert happened(app), f"{key} does nothing in {pane}"
-        await begin_again(app, pilot)
 
 
 async def begin_again(app: SteppingApp, pilot: Pilot[None]) -> None:
@@ -136,12 +138,13 @@ def test_that_test_presses_every_key() -> None:
 @on_screen
 async def test_tab_goes_through_every_pane() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):
-        seen = set()
+        seen, keys = set(), list(app.query_one(Footer).children)
         for _ in PANES:
             await pilot.press("tab")
             assert app.focused is not None
             seen.add(app.focused.id)
         assert seen == set(PANES)
+        assert list(app.query_one(Footer).children) == keys, "the footer is not composed again"
 
 
 @pytest.mark.long

@@ -12,7 +12,7 @@ from textual.theme import BUILTIN_THEMES
 
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.colours import OF_LINES, OF_TEXT, contrast
-from tests.tui.screens import do, on_screen, running, scenario
+from tests.tui.screens import do, on_screen, running, scenario, without_frames
 
 pytestmark = pytest.mark.long
 
@@ -51,8 +51,9 @@ async def test_every_text_stands_out_from_its_background_in_every_theme() -> Non
         await do(app, pilot, "travel(10)", "model('crash')", "model('back')", "ahead")
         faint = {}
         for theme in sorted(BUILTIN_THEMES.keys() - set(OF_TERMINAL)):
-            app.theme = theme
-            await pilot.pause()
+            with without_frames():
+                app.theme = theme
+                await pilot.pause()
             faint |= {(theme, s.text): round(ratio, 1) for s in drawn(app) if (ratio := too_faint(s)) is not None}
         for theme in ("nord", "solarized-light"):
             app.theme = theme

@@ -24,6 +24,7 @@ from tests.tui.screens import (
     settled,
     take_away,
     toy_session,
+    typed,
 )
 from tests.tui.toy import toy
 
@@ -185,8 +186,7 @@ async def test_the_palette_finds_actions_choices_and_scenarios() -> None:
     ):
         async with running(scenario()) as (app, pilot):
             await do(app, pilot, "travel(4)")
-            await pilot.press("ctrl+p", *("space" if letter == " " else letter for letter in letters))
-            await settled(app, pilot)
+            await typed(app, pilot, "ctrl+p", *letters)
             await pilot.press("down", "enter")
             await settled(app, pilot)
             assert happened(app), letters

@@ -12,7 +12,7 @@ from consensus_lab.tui.labels import Labels
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import MOST_STEPS, Session
 from consensus_lab.tui.stops import read_stop
-from tests.tui.screens import do, on_screen, running, scenario, screen_text
+from tests.tui.screens import do, on_screen, running, scenario, screen_text, typed
 
 
 def run_until(session: Session, text: str) -> bool:
@@ -132,9 +132,9 @@ async def test_keys_that_are_typed_before_a_dialog_has_closed_do_not_change_its_
 @on_screen
 async def test_play_stops_at_a_breakpoint() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
-        await pilot.press("B", *"a refusal".replace(" ", "_"), "enter")
+        await typed(app, pilot, "B", *"a refusal".replace(" ", "_"), "enter")
         assert "cannot read" in app.model.session.notice
-        await pilot.press("B", "r", "e", "f", "u", "s", "a", "l", "down", "enter")
+        await typed(app, pilot, "B", *"refusal", "down", "enter")
         assert app.model.breakpoints[0].text == "a refusal"
         app.model.speed = 1000.0
         await pilot.press("space")
@@ -159,8 +159,7 @@ async def test_play_waits_while_there_is_something_to_read() -> None:
 @on_screen
 async def test_scenarios_are_searched_by_their_titles() -> None:
     async with running(scenario()) as (app, pilot):
-        await pilot.press("o", *"paxos", "space", *"duel", "enter")
-        await pilot.pause()
+        await typed(app, pilot, "o", *"paxos duel", "enter")
         assert app.model.session.name == "paxos/duel"
 
 
@@ -176,6 +175,7 @@ async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> N
         assert app.model.session.cursor == 0, "the teacher is talking about this step"
         assert app.model.playing
         app.model.speed = 1000.0
+        app._toggle_breakpoint("Prepare")  # else the app would never be idle
         await pilot.press("escape")
         while app.model.session.cursor == 0:
             await pilot.pause()
