@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board import style
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.legend import chips_of, explained, in_sight
 from consensus_lab.board.terminal import draw
@@ -16,6 +17,7 @@ from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import PENCIL, Grid, Tree
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
+from tests.board.true_sentences import untruths
 
 pytestmark = pytest.mark.long
 
@@ -32,6 +34,13 @@ SPEAKS_FOR_ITSELF = "not a voter"
 @cache
 def performed(story):
     return load_scenario(story).perform()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _forget_the_stories():
+    """The garbage collector would walk over their steps during all later tests."""
+    yield
+    performed.cache_clear()
 
 
 def slides_of(story):
@@ -107,6 +116,13 @@ def test_it_has_few_rounds_and_answers_its_questions(story):
     assert all(any(told > asked for told in performance.captions) for asked in performance.polls)
     narrated = [at for at in range(deck.last + 1) if deck.narration(at)]
     assert [deck.cursor_of(at) for at in narrated] == sorted(performance.captions)
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_each_sentence_agrees_with_its_steps(story, monkeypatch):
+    monkeypatch.setattr(style, "FAILURES", ())  # an error in a protocol's words must not hide behind the general ones
+    deck = deck_of(performed(story))
+    assert not [f"round {at}: {fault}" for at in range(deck.last + 1) for fault in untruths(deck, at)]
 
 
 @pytest.mark.sample(every=3)

@@ -13,7 +13,6 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.presentation.facts import DETAIL, RESULT, fact, told, with_articles
 from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.protocols.paxos import board as paxos_board
-from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver, Fire
 from consensus_lab.sim.faults import Crash, Drop
@@ -147,11 +146,3 @@ def test_a_say_of_one_s_own_can_build_on_that_of_a_protocol(monkeypatch):
     monkeypatch.setattr(paxos_board, "say", lambda event: f"Look! {usual(event)}")
     deck = story("paxos/one-proposer")
     assert Deck(deck.start, deck.steps, deck.telling).sentence(3) == f"Look! {deck.sentence(3)}"
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("name", scenario_files())
-def test_each_sentence_of_a_story_agrees_with_its_steps(name, monkeypatch):
-    monkeypatch.setattr(style, "FAILURES", ())  # an error in a protocol's words must not hide behind the general ones
-    deck = deck_of(load_scenario(name).perform())
-    assert not [f"round {at}: {fault}" for at in range(deck.last + 1) for fault in untruths(deck, at)]
