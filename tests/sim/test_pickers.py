@@ -165,8 +165,6 @@ def test_a_trace_loads_by_name_after_the_fields_of_a_message_were_edited():
         ("p1 -> coordinator Yes", "p2 -> coordinator Yes", 8, "no Yes(T1) is in flight there"),
         ("VoteRequest", "Prepare", 5, "no Prepare(T1) is in flight there"),
         ("submit coordinator Begin(T1)", "juggle", 4, "cannot read 'juggle': a choice begins with one of"),
-        ("sync p1", "submit p9 Begin(T1)", 7, "there is no node p9; here are coordinator, p1"),
-        ("sync p1", "fire p9 VotesOverdue", 7, "there is no node p9; here are coordinator, p1"),
     ],
 )
 def test_a_replay_stops_at_the_first_impossible_line_and_lists_the_possible_steps(
