@@ -28,6 +28,7 @@ def environment(folder: Path, version: str, *wanted: str) -> str:
     if by_our_pip:
         packages = folder / "lib" / f"python{version}" / "site-packages"
         options += ["--only-binary=:all:", f"--python-version={version}", f"--target={packages}", "pip"]
+        options += ["--no-warn-conflicts"]  # it would look for them in our own environment
     install = [sys.executable if by_our_pip else python, "-m", "pip", "install", *options, *wanted]
     done = subprocess.run(install, capture_output=True, text=True, timeout=600, check=False)
     if done.returncode != 0:
