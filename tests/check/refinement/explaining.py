@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import ClassVar, NamedTuple
 
 from tests.check.models import zab_spec, zab_spec_failures
@@ -160,28 +161,26 @@ def altered(move: SpecMove, before: State, x: int, differences: Sequence[Differe
 
 def essence(state: State) -> Hashable:
     """What has a bearing on the future: not who is named by an oracle, nor what only properties look at."""
-    return (
-        tuple(essence_of(server, state) for server in state.servers),
-        tuple(tuple(tuple(map(essence_of_message, channel)) for channel in row) for row in state.channels),
-    )
+    return tuple(map(essence_of, state.servers)), tuple(map(essence_of_channels, state.channels))
 
 
-def essence_of(server: Server, state: State) -> Hashable:
+@lru_cache(maxsize=1024)  # an action leaves most servers and channels as they were
+def essence_of(server: Server) -> Hashable:
     common = (server.state, server.phase, server.accepted_epoch, server.current_epoch, server.committed.index)
     if server.state != LEADING:
         return (*common, plain(server.history), server.leader)
-    heard = [essence_of_received(received, state) for received in (server.cepochs, server.ackes, server.acklds)]
+    heard = [essence_of_received(received) for received in (server.cepochs, server.ackes, server.acklds)]
     latest = max(heard.epoch for heard in server.cepochs if heard is not None)
     undecided = latest if not heard[0][0] else None
     acks = essence_of_acks(server) if server.phase == BROADCAST else ()
     return (*common, plain(server.history), server.learners, *heard, undecided, acks, server.sent)
 
 
-def essence_of_received(received: Received, state: State) -> tuple[bool, frozenset[int], frozenset[int]]:
+def essence_of_received(received: Received) -> tuple[bool, frozenset[int], frozenset[int]]:
     """Whether it is a quorum; who of it is still connected; and who was heard, as long as it is none."""
     members = frozenset(j for j, heard in enumerate(received) if heard is not None)
     connected = frozenset(j for j, heard in enumerate(received) if heard is not None and heard.connected)
-    formed = state.is_quorum(members)
+    formed = 2 * len(members) > len(received)
     return formed, connected, frozenset() if formed else members
 
 
@@ -192,6 +191,11 @@ def essence_of_acks(leader: Server) -> tuple[frozenset[int], ...]:
 
 def plain(history: History) -> tuple[tuple[tuple[int, int], int], ...]:
     return tuple((known.zxid, known.value) for known in history)
+
+
+@lru_cache(maxsize=1024)
+def essence_of_channels(channels: tuple[tuple[Message, ...], ...]) -> Hashable:
+    return tuple(tuple(map(essence_of_message, channel)) for channel in channels)
 
 
 def essence_of_message(message: Message) -> Hashable:
