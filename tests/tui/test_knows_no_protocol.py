@@ -16,7 +16,8 @@ pytestmark = pytest.mark.long
 
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 ALLOWED = tuple(
-    f"consensus_lab.{floor}" for floor in ("language", "kernel", "sim", "scenarios", "board", "grading", "tui")
+    f"consensus_lab.{floor}"
+    for floor in ("language", "kernel", "presentation", "sim", "scenarios", "board", "grading", "tui")
 )
 
 
