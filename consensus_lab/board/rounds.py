@@ -28,24 +28,6 @@ from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldS
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.moves import StartHeartbeats
 
-ROUND_NAMES = (
-    *(
-        "start",
-        "timeout",
-        "request",
-        "later",
-        "late messages",
-        "crash",
-        "recover",
-        "wipe",
-        "pause",
-        "resume",
-        "cut",
-        "heal",
-    ),
-    *("partition", "reset", "drop", "duplicate", "delay", "time passes"),
-)
-"""What the strip calls a round that is not named after a message."""
 LATE = "late messages"
 
 

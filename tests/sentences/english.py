@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 import consensus_lab
-from consensus_lab.board.rounds import ROUND_NAMES
 from consensus_lab.board.style import style_of
 from consensus_lab.check.engine.bounds import FAULTS
 from consensus_lab.check.fuzz import KINDS as KINDS_OF_FAULTS
@@ -63,6 +62,11 @@ REASONS = (
     "sim/moves.py",
 )
 """Modules whose texts are shown as they are."""
+ROUND_NAMES = (
+    *("start", "timeout", "request", "later", "late messages", "crash", "recover", "wipe", "pause", "resume", "cut"),
+    *("heal", "partition", "reset", "drop", "duplicate", "delay", "time passes"),
+)
+"""What the board's strip calls a round that is not named after a message."""
 OF_SERVICES = ("{nodes} still wait", "{node} still waits", "no order of the operations explains {client}'s {answer}")
 OF_COMMIT = (ONE_IS_SILENT, SOME_ARE_SILENT)
 PACKAGE = Path(consensus_lab.__file__).parent
