@@ -123,10 +123,10 @@ class QuorumBus:
         self._links = links
         self.receive_snapshot = receive_snapshot
         self._own: Member = known.active.members[sid]
-        self._election = ElectionPort(self._own, known, self._hear_vote, links)
         self._votes = EarlyVotes(
             follows, self._deliver_vote, lambda wait, do: asyncio.get_running_loop().call_later(wait, do)
         )
+        self._election = ElectionPort(self._own, known, self._votes.hear, links)
         within = max(INTRODUCE_WITHIN, patience)
         self.learners = links.callers("quorum", within, partial(self._admit, of_observer=False))
         self.observers = links.callers("observerMasterPort", within, partial(self._admit, of_observer=True))
@@ -354,9 +354,6 @@ class QuorumBus:
     def failed(self, error: OSError) -> None:
         """Stop this server: its disk refuses a snapshot from the leader."""
         self._host.fail(f"a snapshot cannot be written: {error}", DiskError(str(error)))
-
-    def _hear_vote(self, sender: Address, heard: ReceivedVote) -> None:
-        self._votes.hear(sender, heard)
 
     def _deliver_vote(self, sender: Address, heard: ReceivedVote) -> None:
         later = self.known.later(heard.config)
