@@ -45,7 +45,7 @@ def pytest_configure(config: pytest.Config) -> None:
     Hypothesis also draws from the constants in all of our modules that the process has imported so far. These depend on
     the tests that a worker of xdist got before, so the same seed would give other examples in each run.
     """
-    gc.set_threshold(10_000)  # else the collector walks over thousands of collected tests again and again
+    gc.set_threshold(10_000, 10, 100)  # a full collection takes seconds in a worker that has run many tests
     soaks = config.getoption("--soak")
     unhurried = {"deadline": None, "suppress_health_check": [hypothesis.HealthCheck.too_slow]}
     settings.register_profile("suite", database=None, derandomize=not soaks, print_blob=True, **unhurried)
