@@ -48,7 +48,8 @@
   function progress(done, total) {
     if (!busy) show("saving", lab.tr("Saving the course ({size} MB) …", { size: Math.ceil(total / 1e6) }), lab.tr("Keep offline"), null);
     busy = true;
-    for (const { bar } of places) bar.value = done / total;
+    const share = Math.round(100 * done / total) / 100; // each new value is drawn, and there are thousands of files
+    for (const { bar } of places) if (bar.value !== share) bar.value = share;
   }
 
   // `asked`: by a click. Otherwise a missing network is no news: that is what the copy is for.
