@@ -14,6 +14,9 @@ KEY = "consensus-lab:/course/:lesson:00_ping"
 NO_PYTHON = """window.ConsensusLab ??= {}; addEventListener("DOMContentLoaded", () => {
     ConsensusLab.Grader = class { start() { return new Promise(() => {}); } offered() { return this.start(); } }; });"""
 """Python never finishes loading."""
+FILL = """localStorage.rest = "";
+    for (let n = 2 ** 23; n >= 1; n /= 2) try { localStorage[n > 1024 ? n : "rest"] += "x".repeat(n); } catch {}"""
+"""Large pieces get keys of their own, because each write sends the old and the new value to another process."""
 
 
 @contextmanager
@@ -81,13 +84,12 @@ def test_of_two_texts_that_were_written_at_once_both_are_kept(student):
 
 
 def test_a_full_storage_is_reported_at_the_first_key_and_the_text_can_be_rescued(student, tmp_path):
-    fill = "for (let n = 2 ** 23; n >= 1; n /= 2) try { localStorage.filler += 'x'.repeat(n); } catch {}"
-    student.browser.execute_script(fill)
+    student.browser.execute_script(FILL)
     student.paste(SHIPPED + "#")
     assert "storage is full" in student.read(".work-warning")
     student.click(".work-warning button")
     assert student.downloaded(tmp_path / "out", lambda: student.click(".work-single")).read_text() == SHIPPED + "#"
-    student.browser.execute_script("delete localStorage.filler")
+    student.browser.execute_script("delete localStorage[2 ** 22]")
     student.paste(SHIPPED + "##")
     assert (student.find(".work-warning").text, stored(student)["files"]) == ("", {"exercise.py": SHIPPED + "##"})
 
