@@ -14,13 +14,18 @@ import pytest
 from consensus_lab.site.build import Addresses, build
 from tests.conftest import missing, needs
 
+NEEDLESS = (
+    *("InitialWebUI", "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),
+    *("RenderDocument", "BackForwardCache", "ProactivelySwapBrowsingInstance", "PaintHolding"),
+)
 FLAGS = (
     *("--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
     "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",  # nobody else has a name
-    # These only save processor time: no drawing of the browser's own controls, and no spare process for the next page.
+    # These only save processor time: the browser draws no controls, and one process with its caches shows all pages.
     *("--kiosk", "--disable-gpu-rasterization"),
-    "--disable-features=SpareRendererForSitePerProcess,InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup",
+    f"--disable-features={','.join(NEEDLESS)}",
+    *("--disable-site-isolation-trials", "--process-per-site"),
 )
 
 PUBLISHED = Addresses("http://127.0.0.1/course/", "http://127.0.0.1/consensus_lab/edit/main/")
@@ -63,6 +68,14 @@ def zensical_folder(site: Path) -> Path:
 class Quiet(http.server.SimpleHTTPRequestHandler):
     """Like most servers of static sites, it answers with the site's 404.html where there is no page."""
 
+    protocol_version = "HTTP/1.1"  # one connection for many files
+    disable_nagle_algorithm = True
+
+    def parse_request(self) -> bool:
+        """A server that is gone hangs up without an answer."""
+        self.close_connection = True
+        return not self.server.is_gone and super().parse_request()
+
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
         page = Path(self.directory, "course", "404.html").read_bytes()
         self.send_response(code)
@@ -71,20 +84,30 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(page)
 
+    def end_headers(self) -> None:
+        self.send_header("Cache-Control", "max-age=3600")  # or each page would ask for its fifty files again
+        super().end_headers()
+
     def log_message(self, *arguments: object) -> None:
         pass
 
 
 @pytest.fixture(scope="session")
-def address(site: Path) -> Iterator[str]:
-    """Where the site is served on loopback, such as http://127.0.0.1:40001/course/."""
+def web_server(site: Path) -> Iterator[http.server.HTTPServer]:
     handler = functools.partial(Quiet, directory=str(site.parent))
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        server.is_gone = False
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
-        yield f"http://127.0.0.1:{server.server_port}/course/"
+        yield server
         server.shutdown()
         thread.join()
+
+
+@pytest.fixture(scope="session")
+def address(web_server: http.server.HTTPServer) -> str:
+    """Where the site is served on loopback, such as http://127.0.0.1:40001/course/."""
+    return f"http://127.0.0.1:{web_server.server_port}/course/"
 
 
 @pytest.fixture(scope="session")
@@ -100,6 +123,7 @@ def running_chromium(tmp_path_factory: pytest.TempPathFactory):
     for flag in (*FLAGS, f"--user-data-dir={tmp_path_factory.mktemp('chromium')}"):
         options.add_argument(flag)
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
+    options.add_experimental_option("perfLoggingPrefs", {"enablePage": False})  # only the requests
     driver = webdriver.Chrome(options=options, service=Service(needs("chromedriver")))
     yield driver
     driver.quit()
@@ -124,7 +148,11 @@ def browser(chromium):
 
 
 def look(driver, *, width: int = 1280, height: int = 900, **features: str) -> None:
-    """Set the size of the window, and media features such as prefers_color_scheme="dark"."""
+    """Set the size of the window, and media features such as prefers_color_scheme="dark".
+
+    Nothing moves unless a test asks for it, because the browser draws each frame on the processor.
+    """
+    features.setdefault("prefers_reduced_motion", "reduce")
     wanted = [{"name": name.replace("_", "-"), "value": value} for name, value in features.items()]
     size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
     driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": wanted})

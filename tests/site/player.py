@@ -1,13 +1,30 @@
 """A figure of the site in a browser, for the tests that use one."""
 
-from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
-from selenium.webdriver.support.ui import Select, WebDriverWait
+from selenium.webdriver.support.ui import Select
 
 from tests.patience import PATIENCE
+from tests.site.waiting import until
 
 STARTS = 4 * PATIENCE  # Python is 14 MB, and begins with nothing in memory
+RENEW_FIGURES = """
+  if (location.href !== arguments[0]) return false;
+  return (async () => {
+    window.asSent ??= new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");
+    scrollTo(0, 0);
+    for (const figure of document.querySelectorAll("figure.story:has(.tp)")) {
+      figure.replaceWith(document.importNode(asSent.getElementById(figure.id), true));
+    }
+    return true;
+  })();
+"""
+
+
+def open_with_new_figures(browser, page: str) -> None:
+    """A chapter takes long to load. So if it is open already, only its figures are replaced by untouched ones."""
+    if not browser.execute_script(RENEW_FIGURES, page):
+        browser.get(page)
 
 
 class Player:
@@ -34,19 +51,19 @@ class Player:
         button.click()
 
     def keys(self, *keys: str) -> None:
-        self.find(".tp-board" if self.root.get_attribute("data-view") == "board" else ".tp-field").send_keys(*keys)
+        self.find(".tp-board" if self.root.get_dom_attribute("data-view") == "board" else ".tp-field").send_keys(*keys)
 
     @property
     def position(self) -> int:
-        return int(self.root.get_attribute("data-position"))
+        return int(self.root.get_dom_attribute("data-position"))
 
     @property
     def round(self) -> int:
-        return int(self.root.get_attribute("data-round"))
+        return int(self.root.get_dom_attribute("data-round"))
 
     @property
     def length(self) -> int:
-        return int(self.find(".tp-scrub").get_attribute("max"))
+        return int(self.find(".tp-scrub").get_dom_attribute("max"))
 
     def text(self, selector: str) -> str:
         return self.find(selector).text
@@ -56,9 +73,7 @@ class Player:
         return next(card.text for card in cards if card.find_element(By.TAG_NAME, "strong").text == node)
 
     def until(self, condition) -> None:
-        """What the page draws anew while it is read is read again."""
-        redrawn = [StaleElementReferenceException]
-        WebDriverWait(self.browser, PATIENCE, 0.05, ignored_exceptions=redrawn).until(lambda _: condition())
+        until(condition)
 
 
 class Figure:
@@ -77,7 +92,7 @@ class Figure:
         return self.started()
 
     def started(self) -> "Figure":
-        self.until(lambda: self.find(".lab-network") and self.find(".lab-text").get_attribute("data-rule"))
+        self.until(lambda: self.find(".lab-network") and self.find(".lab-text").get_dom_attribute("data-rule"))
         return self
 
     def find(self, selector: str):
@@ -87,8 +102,7 @@ class Figure:
         return [element.text for element in self.root.find_elements(By.CSS_SELECTOR, selector)]
 
     def until(self, condition) -> None:
-        redrawn = [StaleElementReferenceException, NoSuchElementException]
-        WebDriverWait(self.browser, STARTS, 0.2, ignored_exceptions=redrawn).until(lambda _: condition())
+        until(condition, STARTS)
 
     def said(self, selector: str, words: str) -> None:
         self.until(lambda: words in self.find(selector).text)
@@ -112,7 +126,7 @@ class Figure:
 
     def edit(self, rule: str, source: str) -> None:
         Select(self.find(".lab-rule")).select_by_value(rule)
-        self.until(lambda: self.find(".lab-text").get_attribute("data-rule") == rule)
+        self.until(lambda: self.find(".lab-text").get_dom_attribute("data-rule") == rule)
         self.browser.execute_script("arguments[0].value = arguments[1]", self.find(".lab-text"), source)
         self.find(".lab-play").click()
 

@@ -12,7 +12,7 @@ from consensus_lab.site.build import SOURCES
 from consensus_lab.site.figures import cover_of, performed
 from tests.patience import PATIENCE
 from tests.site.conftest import look
-from tests.site.player import Player
+from tests.site.player import Player, open_with_new_figures
 
 pytestmark = pytest.mark.long
 
@@ -52,7 +52,7 @@ MEASURE = """
 
 @pytest.fixture
 def page(browser, address):
-    browser.get(address + "two-phase-commit.html")
+    open_with_new_figures(browser, address + "two-phase-commit.html")
     return browser
 
 
@@ -63,7 +63,7 @@ def page(browser, address):
 def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
     browser, address, name, folder, width, height, amount
 ):
-    look(browser, width=width, height=height, prefers_reduced_motion="reduce")
+    look(browser, width=width, height=height)
     browser.get(f"{address}{folder}{name}.html")
     stories = [figure.get_attribute("id") for figure in browser.find_elements(By.CSS_SELECTOR, "figure.story")]
     players = (Player(browser, story.removeprefix("story-"), "cover") for story in stories[1 :: amount(6, soak=1)])
@@ -106,6 +106,7 @@ def test_a_link_to_a_step_opens_the_board_at_its_round(browser, address):
 
 
 def test_the_board_plays_to_its_end(page):
+    look(page, prefers_reduced_motion="no-preference")
     player = Player(page, "commits", "board")
     Select(player.find(".tp-speed")).select_by_value("4")
     player.keys(Keys.END, Keys.ARROW_LEFT, Keys.SPACE)

@@ -11,7 +11,7 @@ from selenium.webdriver.support.ui import Select, WebDriverWait
 from consensus_lab.site.figures import performed
 from tests.patience import PATIENCE
 from tests.site.conftest import look
-from tests.site.player import Player
+from tests.site.player import Player, open_with_new_figures
 
 pytestmark = pytest.mark.long
 
@@ -45,7 +45,7 @@ OUTSIDE = """
 
 @pytest.fixture
 def page(browser, address):
-    browser.get(address + "two-phase-commit.html")
+    open_with_new_figures(browser, address + "two-phase-commit.html")
     return browser
 
 
@@ -83,6 +83,7 @@ def test_a_step_shows_its_narration_what_happened_and_what_changed(player):
 
 
 def test_play_goes_on_by_itself_until_it_is_paused(player):
+    look(player.browser, prefers_reduced_motion="no-preference")
     Select(player.find(".tp-speed")).select_by_value("4")
     player.press("Play")
     player.until(lambda: player.position >= 2)
@@ -121,6 +122,7 @@ def test_one_figure_plays_at_a_time(page):
 
 
 def test_a_figure_is_built_when_it_comes_into_sight(page):
+    page.refresh()
     assert page.execute_script("return document.querySelectorAll('.tp').length") < 4
     last = page.find_elements(By.TAG_NAME, "trace-player")[-1]
     assert last.get_attribute("data-position") is None
@@ -215,14 +217,14 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
 
 @pytest.mark.sample(every=3)
 @pytest.mark.parametrize("width", [1280, 800, 390])
-def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, width):
-    look(page, width=width)
-    page.refresh()
-    for figure in page.find_elements(By.CSS_SELECTOR, "figure.story"):
-        Player(page, figure.get_attribute("id").removeprefix("story-"))
-    assert page.execute_script(OVERLAPS) == []
-    assert page.execute_script(OUTSIDE) == []
-    assert page.execute_script("return document.scrollingElement.scrollWidth") <= width
+def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width):
+    look(browser, width=width)
+    browser.get(address + "two-phase-commit.html")
+    for figure in browser.find_elements(By.CSS_SELECTOR, "figure.story"):
+        Player(browser, figure.get_attribute("id").removeprefix("story-"))
+    assert browser.execute_script(OVERLAPS) == []
+    assert browser.execute_script(OUTSIDE) == []
+    assert browser.execute_script("return document.scrollingElement.scrollWidth") <= width
 
 
 def test_a_table_is_seen_whole_where_there_is_room(browser, address, site, amount):
@@ -267,7 +269,7 @@ def test_every_control_and_picture_has_a_name_for_those_who_cannot_see_it(page):
 @pytest.mark.parametrize("scheme", ["default", "slate"])
 def test_it_is_legible_in_both_palettes(browser, address, scheme):
     look(browser, prefers_color_scheme="dark" if scheme == "slate" else "light")
-    browser.get(address + "two-phase-commit.html")
+    open_with_new_figures(browser, address + "two-phase-commit.html")
     browser.execute_script("localStorage.clear()")
     browser.refresh()
     assert browser.find_element(By.TAG_NAME, "body").get_attribute("data-md-color-scheme") == scheme
@@ -303,7 +305,7 @@ def luminance(colour: list[int]) -> float:
 @pytest.mark.parametrize(("wish", "seconds"), [("reduce", 0.0), ("no-preference", 0.18)])
 def test_nothing_moves_for_whoever_asks_for_less_motion(browser, address, wish, seconds):
     look(browser, prefers_reduced_motion=wish)
-    browser.get(address + "two-phase-commit.html")
+    open_with_new_figures(browser, address + "two-phase-commit.html")
     Player(browser, "commits")
     moving = "return getComputedStyle(document.querySelector('.tp-arrow')).transitionDuration"
     assert float(browser.execute_script(moving).removesuffix("s")) == seconds

@@ -39,6 +39,7 @@ def switch_to(board: Figure, name: str) -> None:
 
 
 def test_it_plays_by_itself_waits_for_the_reader_and_goes_on_after_a_fault(browser, address):
+    look(browser, prefers_reduced_motion="no-preference")
     board = visit(browser, address + "playground.html").started()
     Select(board.find(".tp-speed")).select_by_value("16")
     board.said(".lab-status", "waits for you")
@@ -62,7 +63,6 @@ def test_it_plays_by_itself_waits_for_the_reader_and_goes_on_after_a_fault(brows
 
 
 def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tmp_path):
-    look(browser, prefers_reduced_motion="reduce")
     board = visit(browser, address + "playground.html?board=paxos").started()
     Select(board.find("[name=nodes]")).select_by_value("5")
     board.until(lambda: board.find(".lab-switches [data-key=a5]"))
@@ -94,7 +94,7 @@ def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tm
 @pytest.mark.parametrize(("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")])
 @pytest.mark.sample(every=2)
 def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, address, axe, folder, width, scheme):  # noqa: F811
-    look(browser, width=width, prefers_color_scheme=scheme)
+    look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="no-preference")
     run = packed(origin={"fresh": True, "variants": ["window=1"]}, taken=[["crash n1", 0]])
     board = visit(browser, f"{address}{folder}playground.html#board&run={run}").started()
     board.find(".lab-rules summary").click()

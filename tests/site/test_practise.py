@@ -2,17 +2,17 @@
 
 import pytest
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.site.browser.practise import practise
 from tests.site.player import STARTS
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
 
 def test_right_and_wrong_answers_are_told_apart_and_the_run_is_shown(browser, address):
     def find(selector):
-        return WebDriverWait(browser, STARTS, 0.1).until(lambda _: box.find_element(By.CSS_SELECTOR, selector))
+        return until(lambda: box.find_element(By.CSS_SELECTOR, selector), STARTS)
 
     def click(selector):
         browser.execute_script("arguments[0].click()", find(selector))

@@ -6,7 +6,8 @@ from selenium.webdriver.common.keys import Keys
 
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
-from tests.site.player import Player
+from tests.site.conftest import look
+from tests.site.player import Player, open_with_new_figures
 
 pytestmark = pytest.mark.long
 
@@ -25,7 +26,7 @@ LADDER = (
 
 @pytest.fixture
 def player(browser, address) -> Player:
-    browser.get(address + "paxos.html")
+    open_with_new_figures(browser, address + "paxos.html")
     return Player(browser, "value-adopted")
 
 
@@ -53,6 +54,7 @@ def test_every_protocol_of_the_course_asks(protocol):
 
 
 def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
+    look(player.browser, prefers_reduced_motion="no-preference")
     at = to_the_question(player)
     performance = load_scenario("paxos/value-adopted").perform()
     assert at == next(iter(performance.polls))

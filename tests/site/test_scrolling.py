@@ -10,7 +10,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.figures import cover_of, figure, performed
 from tests.site.conftest import look
-from tests.site.player import Player
+from tests.site.player import Player, open_with_new_figures
 
 pytestmark = pytest.mark.long
 
@@ -32,7 +32,7 @@ SCROLL = """
 
 
 def opened(browser, address) -> Player:
-    browser.get(address + "paxos.html")
+    open_with_new_figures(browser, address + "paxos.html")
     return Player(browser, "value-adopted", "cover")
 
 

@@ -4,12 +4,11 @@ import markdown
 import pytest
 from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.site.lectures import add_lectures, page_of
-from tests.patience import PATIENCE
 from tests.site.conftest import look
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
@@ -28,8 +27,7 @@ UNREADABLE = """
 
 
 def shown(browser, selector=".hall[open]"):
-    wait = WebDriverWait(browser, PATIENCE, 0.1)
-    return wait.until(lambda _: browser.find_element(By.CSS_SELECTOR, selector).text)
+    return until(lambda: browser.find_element(By.CSS_SELECTOR, selector).text)
 
 
 def press(browser, *keys):

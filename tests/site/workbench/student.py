@@ -2,12 +2,11 @@
 
 from pathlib import Path
 
-from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.wait import WebDriverWait
 
 from consensus_lab.grading.lessons import find_lesson
+from tests.site.waiting import until
 
 PING = find_lesson("ping")
 SHIPPED = PING.read("exercise.py")
@@ -29,7 +28,7 @@ class Student:
         self.find(".work-step[aria-current]")
 
     def until(self, condition):
-        return WebDriverWait(self.browser, 180, 0.1, [StaleElementReferenceException]).until(lambda _: condition())
+        return until(condition, 180)
 
     def all(self, selector: str) -> list:
         return self.browser.find_elements(By.CSS_SELECTOR, selector)

@@ -8,6 +8,7 @@ import sys
 import pytest
 from selenium.webdriver import ActionChains, Keys
 
+from tests.site.conftest import look
 from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401 - a fixture
 from tests.site.workbench.student import PING, RIGHT, SHIPPED, answered
 
@@ -35,6 +36,7 @@ def command(folder, *words: str) -> str:
 
 def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     browser = student.browser
+    look(browser, prefers_reduced_motion="no-preference")
     browser.get(f"{student.address}lesson-ping.html")
     student.find("[data-lesson]").send_keys(Keys.ENTER)
     student.find(".work-step[aria-current]")
