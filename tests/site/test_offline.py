@@ -7,7 +7,6 @@ from contextlib import contextmanager
 import pytest
 from selenium.common.exceptions import JavascriptException
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.site.publishing.local import SiteServer
 from consensus_lab.site.publishing.offline import list_files
@@ -15,10 +14,21 @@ from consensus_lab.site.sources import SOURCES
 from tests.patience import PATIENCE
 from tests.site.conftest import drain, look
 from tests.site.player import Player
+from tests.site.waiting import until
 from tests.site.workbench.student import RIGHT, Student, answered
 
 pytestmark = pytest.mark.long
 SCRIPTS = ("player/words.js", "player/offline-copy.js", "player/offline.js")
+FEWER_FIGURES = r"""
+  const [every] = arguments, { json } = Response.prototype;
+  const isFigure = (file) => /figures\/(?!board.css|paxos.duel.)/.test(file);
+  const isKept = ([file], place) => !isFigure(file) || place % every === 0;
+  Response.prototype.json = async function () {
+    const list = await json.call(this);
+    return { ...list, files: Object.fromEntries(Object.entries(list.files).filter(isKept)) };
+  };
+"""
+"""Shortens the list that the page reads. Of the course's files most belong to figures, and those are all alike."""
 
 
 @contextmanager
@@ -58,8 +68,7 @@ class Reader:
         return self.browser.title
 
     def until(self, expression, patience=PATIENCE):
-        waiting = WebDriverWait(self.browser, patience, 0.05, [JavascriptException])
-        return waiting.until(lambda _: self.browser.execute_script(f"return {expression}"))
+        return until(lambda: self.browser.execute_script(f"return {expression}"), patience, JavascriptException)
 
     def state(self, *wanted, **patience):
         place = "document.querySelector('[data-keep-offline]')"
@@ -160,13 +169,36 @@ def test_a_full_storage_is_reported_and_given_back(reader, tmp_path):
         assert reader.browser.execute_script("return caches.keys()") == []
 
 
-def test_the_whole_course_works_without_its_server(reader, site):
-    with serving(site.parent) as server:
-        reader.open(server, "course/index.html")
+@pytest.fixture
+def gone_offline(reader, web_server, address, amount):
+    """The course is kept, and then its server is gone.
+
+    This is the address of the other tests, so they share the snapshot of Python. A page loads all of Python's files
+    even if it has a snapshot.
+    """
+    command = reader.browser.execute_cdp_cmd
+    try:
+        command("Network.disable", {})  # it would log and copy each file
+        reader.browser.get(address + "index.html")
+        reader.browser.execute_script(FEWER_FIGURES, amount(25, soak=1))
         assert "works offline" in reader.keep()
-    reader.open(server, "course/zh/paxos.html")
+        command("Network.enable", {})
+        command("Network.clearBrowserCache", {})
+        web_server.is_gone = True
+        yield
+    finally:
+        web_server.is_gone = False
+        reader.browser.get("about:blank")
+        command("Network.enable", {})
+        kept = "service_workers,cache_storage,local_storage"
+        command("Storage.clearDataForOrigin", {"origin": address.removesuffix("/course/"), "storageTypes": kept})
+
+
+def test_the_whole_course_works_without_its_server(reader, address, gone_offline):
+    assert reader.fetch("sitemap.xml") is None, "it is not in the copy"
+    reader.browser.get(address + "zh/paxos.html")
     Player(reader.browser, "duel", "board")
-    student = Student(reader.browser, f"{server.address}course/")
+    student = Student(reader.browser, address)
     student.visit()
     student.paste(answered(RIGHT))
     assert "Passed" in student.run()
