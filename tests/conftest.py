@@ -1,5 +1,6 @@
 """What every test may ask of the machine it runs on: the real programs, and the other Pythons."""
 
+import gc
 import os
 import re
 import shutil
@@ -58,6 +59,14 @@ def traces(tmp_path: Path) -> Iterator[Path]:
     token = filing.set(Filing(folder))
     yield folder
     filing.reset(token)
+
+
+@pytest.fixture(scope="module")
+def few_objects() -> Iterator[None]:
+    """Hides what earlier tests have left from the garbage collector, which would need seconds to look at all of it."""
+    gc.freeze()
+    yield
+    gc.unfreeze()
 
 
 @pytest.fixture(scope="session")

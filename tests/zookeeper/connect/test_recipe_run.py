@@ -91,6 +91,7 @@ def test_the_command_starts_a_server_and_names_the_failing_line(tmp_path: Path) 
         ("len(zk.get_children('/'))", "a call to ZooKeeper was used without its answer: write `await` before it"),
     ],
 )
+@pytest.mark.usefixtures("few_objects")
 def test_a_forgotten_await_is_told_without_words_of_asyncio(
     line: str, told: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,6 +1,5 @@
 """In a user's project the plugin keeps its servers until pytest ends. Our run is long, so they end with each module."""
 
-import gc
 from contextlib import ExitStack
 
 import pytest
@@ -16,8 +15,5 @@ def _zookeeper_kept():
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _few_objects():
-    """`lose_each_answer` looks for kazoo's clients among all objects after each run. Hide those of our other tests."""
-    gc.freeze()
-    yield
-    gc.unfreeze()
+def _quick_searches(few_objects):
+    """`lose_each_answer` looks for kazoo's clients among all objects after each run."""
