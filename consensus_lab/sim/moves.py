@@ -10,11 +10,10 @@ from consensus_lab.kernel import CLIENT, Address, CancelTimer, Context, SetTimer
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim.choice import Choice
-from consensus_lab.sim.network import FIFO
+from consensus_lab.sim.network import FIFO, Envelope
 
 if TYPE_CHECKING:
     from consensus_lab.sim.draft import Draft
-    from consensus_lab.sim.network import Envelope
     from consensus_lab.sim.world import World
 
 

@@ -24,11 +24,10 @@ from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.monitoring.environment import most_open_files, open_files
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.tls import Handshakes, tell_refusal
-from consensus_lab.zookeeper.serve.service import now
+from consensus_lab.zookeeper.serve.service import Client, ClientPort, now
 from consensus_lab.zookeeper.serve.storage.data_dir import size_of
 
 if TYPE_CHECKING:
-    from consensus_lab.zookeeper.serve.service import Client, ClientPort
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
 DIGEST_EVERY = 128  # zxids
