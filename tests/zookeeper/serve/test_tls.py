@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.security.key_stores import JksError, read_jks
 from consensus_lab.zookeeper.serve.security.tls import server_context
 from tests.conftest import needs
+from tests.zookeeper.serve.apache import QUICK
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.serving import config_in, serving
 from tests.zookeeper.serve.stores import make_store
@@ -202,6 +203,7 @@ def test_stores_that_this_machines_keytool_writes_are_read(tmp_path: Path) -> No
         path = tmp_path / f"store.{kind.lower()}"
         command = [
             needs("keytool"),
+            *(f"-J{option}" for option in QUICK),
             "-genkeypair",
             "-alias",
             "a",
