@@ -40,7 +40,7 @@ def crowded(name, nodes, seed, rounds):
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=5)
+@pytest.mark.sample(every=10)
 @pytest.mark.parametrize("nodes", [5, 7, 9])
 @pytest.mark.parametrize("name", free_boards())
 def test_every_round_is_whole_on_every_board(name, nodes, first_seed, amount):

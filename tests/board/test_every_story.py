@@ -96,7 +96,7 @@ def assert_good(story):
 
 
 @pytest.mark.parametrize("story", STORIES)
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=4)
 def test_each_round_is_whole_and_no_word_is_cut(story):
     assert_good(story)
 

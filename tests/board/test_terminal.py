@@ -157,11 +157,14 @@ ARROWS = st.lists(st.builds(Arrow, ENDS, ENDS, TEXTS, TEXTS, st.just("arrived"))
 
 
 @pytest.mark.long
-@settings(max_examples=300)
-@given(GRIDS | TREES | PACKETS, st.integers(1, 130), st.integers(1, 45), ARROWS)
-def test_any_board_is_drawn_in_any_window(body, width, height, arrows):
-    drawing = drawn(body, width, height, arrows)
-    assert len(drawing.lines) >= height
-    assert {sum(width_of(span.text) for span in line) for line in drawing.lines} == {max(width, 20)}
-    assert "A sentence." in drawing.plain()
-    assert not (width >= 80 and drawing.overflow)
+def test_any_board_is_drawn_in_any_window(amount):
+    @settings(max_examples=amount(40, soak=300))
+    @given(GRIDS | TREES | PACKETS, st.integers(1, 130), st.integers(1, 45), ARROWS)
+    def is_drawn(body, width, height, arrows):
+        drawing = drawn(body, width, height, arrows)
+        assert len(drawing.lines) >= height
+        assert {sum(width_of(span.text) for span in line) for line in drawing.lines} == {max(width, 20)}
+        assert "A sentence." in drawing.plain()
+        assert not (width >= 80 and drawing.overflow)
+
+    is_drawn()

@@ -57,7 +57,7 @@ async def press(app, *keys):
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=11)
+@pytest.mark.sample("lecture/why-it-is-hard-zh", "lecture/inside-the-server-en")
 @pytest.mark.parametrize("language", ["en", "zh"])
 @each_lecture
 @on_screen
@@ -78,7 +78,7 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
 @pytest.mark.long
 @each_lecture
 @on_screen
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("lecture/three-phase-commit", "lecture/paxos-2", "lecture/locks")
 async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(name)

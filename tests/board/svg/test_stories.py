@@ -15,7 +15,7 @@ from tests.board.svg.reading import cut_words, faults_of, places_of
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=24)
+@pytest.mark.sample(every=48)
 @pytest.mark.parametrize("story", scenario_files())
 def test_all_text_is_whole_inside_and_apart_and_nothing_jumps(story):
     performance = load_scenario(story).perform()

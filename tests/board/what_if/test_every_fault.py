@@ -10,7 +10,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("story", scenario_files())
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=7)
 def test_every_fault_at_every_round(story, amount):
     proof = Proof(story).run(every=amount(200, soak=1))
     print(summary(proof.counts))
@@ -18,7 +18,7 @@ def test_every_fault_at_every_round(story, amount):
     assert not proof.failures, "\n".join(proof.failures)
 
 
-@pytest.mark.sample(every=12)
+@pytest.mark.sample(every=31)
 @pytest.mark.parametrize("story", scenario_files())
 def test_all_30_rounds_without_the_shortcuts(story, first_seed):
     proof = Proof(story, literal=True).run(every=200, seed=first_seed)

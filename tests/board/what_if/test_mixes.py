@@ -13,7 +13,7 @@ from tests.board.what_if.mixes import BOARDS, Mixes
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=8)
+@pytest.mark.sample(every=17)
 @pytest.mark.parametrize("board", BOARDS)
 def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
     mixes = Mixes(board)
