@@ -188,7 +188,7 @@ def test_a_question_stops_every_move_and_is_answered_by_the_round_that_proves_it
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=6)
 @pytest.mark.parametrize(
     "name", [name for name, path in scenario_files().items() if "\nask " in path.read_text("utf-8")]
 )

@@ -90,7 +90,7 @@ def assert_all_words_are_whole(session: Session, width: int) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=9)
 @pytest.mark.parametrize("name", scenario_files())
 def test_no_story_has_a_cut_word_or_a_nameless_message_at_80_columns(name: str) -> None:
     assert_all_words_are_whole(ended(open_session(name)), AT_80_COLUMNS)

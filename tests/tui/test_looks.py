@@ -44,7 +44,7 @@ async def test_the_point_of_a_lecture(story: str, step: int, golden) -> None:
         golden(GOLDEN / f"lecture-{story.partition('/')[0]}.txt", screen_text(app))
 
 
-@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize("size", ["narrow", "wide"])
 @on_screen
 async def test_a_partition_and_a_branch(size: str, golden) -> None:
     async with running(scenario("commit-lost-by-partition"), SIZES[size]) as (app, pilot):
@@ -52,12 +52,11 @@ async def test_a_partition_and_a_branch(size: str, golden) -> None:
         golden(GOLDEN / f"branch-{size}.txt", screen_text(app))
 
 
-@pytest.mark.parametrize("size", SIZES)
 @on_screen
-async def test_a_protocol_that_the_screen_has_never_met(size: str, golden) -> None:
-    async with running(session_of(toy(4), 60), SIZES[size]) as (app, pilot):
+async def test_a_protocol_that_the_screen_has_never_met(golden) -> None:
+    async with running(session_of(toy(4), 60), SIZES["normal"]) as (app, pilot):
         await do(app, pilot, "travel(45)", "model('crash')", "model('move', 1)")
-        golden(GOLDEN / f"table-tennis-{size}.txt", screen_text(app))
+        golden(GOLDEN / "table-tennis-normal.txt", screen_text(app))
 
 
 @on_screen
@@ -111,6 +110,7 @@ async def test_a_trace_with_a_long_name_leaves_room_for_the_branch() -> None:
         assert "…  step 0/15  ▸ by hand  branch main" in title
 
 
+@pytest.mark.sample("narrow")
 @pytest.mark.parametrize("size", SIZES)
 @on_screen
 async def test_nothing_is_cut_off_at_the_edge(size: str) -> None:

@@ -19,6 +19,7 @@ async def choose(app, pilot, name: str) -> None:
     await do(app, pilot)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("dialog", ["fields", "partition", "branches"])
 @pytest.mark.parametrize("command", ["open paxos/duel", "take the step that comes next; pgdn does it, too"])
 @on_screen

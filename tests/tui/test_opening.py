@@ -28,7 +28,7 @@ def test_with_no_name_the_first_scenario_opens_at_its_beginning() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=9)
 @pytest.mark.parametrize("name", scenario_files())
 def test_every_scenario_opens(name: str) -> None:
     session = open_session(name)

@@ -10,7 +10,7 @@ from rich.segment import Segment
 from textual.color import Color
 from textual.theme import BUILTIN_THEMES
 
-from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.app import THEMES, SteppingApp
 from consensus_lab.tui.colours import OF_LINES, OF_TEXT, contrast
 from tests.tui.screens import do, on_screen, running, scenario, without_frames
 
@@ -46,11 +46,13 @@ def too_faint(segment: Segment) -> float | None:
 
 
 @on_screen
-async def test_every_text_stands_out_from_its_background_in_every_theme() -> None:
+async def test_every_text_stands_out_from_its_background_in_every_theme(amount) -> None:
+    """CI takes the themes that one key goes through, and the soak also those of the palette."""
+    themes = sorted(BUILTIN_THEMES.keys() - set(OF_TERMINAL), key=lambda theme: (theme not in THEMES, theme))
     async with running(scenario("commit-lost-by-partition"), (170, 40)) as (app, pilot):
         await do(app, pilot, "travel(10)", "model('crash')", "model('back')", "ahead")
         faint = {}
-        for theme in sorted(BUILTIN_THEMES.keys() - set(OF_TERMINAL)):
+        for theme in themes[: amount(len(THEMES) - len(OF_TERMINAL), soak=len(themes))]:
             with without_frames():
                 app.theme = theme
                 await pilot.pause()

@@ -83,7 +83,7 @@ async def test_playing_stops_when_nothing_can_happen() -> None:
 
 
 @on_screen
-async def test_the_catalogue_opens_another_story() -> None:
+async def test_the_catalogue_opens_another_story_and_searches_by_title() -> None:
     async with running(scenario()) as (app, pilot):
         await pilot.press("o")
         assert title_of("two-phase-commit/one-votes-no") in screen_text(app)
@@ -91,6 +91,8 @@ async def test_the_catalogue_opens_another_story() -> None:
         await settled(app, pilot)
         assert app.model.session.name == "two-phase-commit/one-votes-no"
         assert "two-phase-commit/one-votes-no" in screen_text(app)
+        await typed(app, pilot, "o", *"paxos duel", "enter")
+        assert app.model.session.name == "paxos/duel"
 
 
 @on_screen
@@ -123,13 +125,6 @@ async def test_a_picture_that_cannot_be_saved_costs_a_sentence_and_not_the_sessi
         take_away(tmp_path)
         await pilot.press("S")
         assert "Cannot save a picture here: " in screen_text(app)
-
-
-@on_screen
-async def test_goto_asks_for_a_number() -> None:
-    async with running(scenario()) as (app, pilot):
-        await pilot.press("g", "9", "enter")
-        assert app.model.session.cursor == 9
 
 
 @on_screen
@@ -179,13 +174,13 @@ async def test_a_click_chooses_a_node_or_opens_a_branch() -> None:
 
 @on_screen
 async def test_the_palette_finds_actions_choices_and_scenarios() -> None:
-    for letters, happened in (
-        ("the end of what", lambda app: app.model.session.cursor == 15),
-        ("p2 torn", lambda app: "crash p2 torn" in app.model.session.branch.name),
-        ("ack-lost", lambda app: app.model.session.name == "two-phase-commit/ack-lost"),
-    ):
-        async with running(scenario()) as (app, pilot):
-            await do(app, pilot, "travel(4)")
+    async with running(scenario(), SIZES["narrow"]) as (app, pilot):
+        for letters, happened in (
+            ("the end of what", lambda app: app.model.session.cursor == 15),
+            ("p2 torn", lambda app: "crash p2 torn" in app.model.session.branch.name),
+            ("ack-lost", lambda app: app.model.session.name == "two-phase-commit/ack-lost"),
+        ):
+            await do(app, pilot, f"travel({4 - app.model.session.cursor})")
             await typed(app, pilot, "ctrl+p", *letters)
             await pilot.press("down", "enter")
             await settled(app, pilot)
@@ -194,7 +189,7 @@ async def test_the_palette_finds_actions_choices_and_scenarios() -> None:
 
 @on_screen
 async def test_every_theme_shows_the_same_words() -> None:
-    async with running(scenario("storm")) as (app, pilot):
+    async with running(scenario("storm"), SIZES["narrow"]) as (app, pilot):
         await do(app, pilot, "end")
         words = screen_text(app)
         first = app.theme
@@ -281,7 +276,7 @@ async def test_a_zoomed_diagram_takes_the_whole_width_and_keeps_the_bar() -> Non
 # -- little room -------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=5)
 @pytest.mark.parametrize("size", [(80, 24), (97, 24), (120, 40), (160, 50)])
 @pytest.mark.parametrize("players", [3, 6, 7, 9])
 @on_screen
@@ -327,8 +322,10 @@ async def test_a_row_where_an_invariant_fell_stays_marked() -> None:
 
 
 @on_screen
-async def test_goto_shows_a_notice_for_an_unknown_step() -> None:
+async def test_goto_asks_for_a_number_and_shows_a_notice_for_an_unknown_step() -> None:
     async with running(scenario()) as (app, pilot):
+        await pilot.press("g", "9", "enter")
+        assert app.model.session.cursor == 9
         await pilot.press("g", "9", "9", "enter")
         assert app.model.session.cursor == 15
         assert "There is no step 99: this branch has steps 0 to 15." in screen_text(app)

@@ -147,20 +147,12 @@ async def test_play_stops_at_a_breakpoint() -> None:
 @pytest.mark.long
 @on_screen
 async def test_play_waits_while_there_is_something_to_read() -> None:
-    async with running(scenario()) as (app, pilot):
+    async with running(scenario()) as (app, _):
         silent, told = [], []
         while app.model.session.upcoming:
             (told if app.model.session.narration() else silent).append(app.playback._pause())
-            await do(app, pilot, "forward")
+            await app.run_action("forward")
         assert min(told) > 3 * max(silent)
-
-
-@pytest.mark.long
-@on_screen
-async def test_scenarios_are_searched_by_their_titles() -> None:
-    async with running(scenario()) as (app, pilot):
-        await typed(app, pilot, "o", *"paxos duel", "enter")
-        assert app.model.session.name == "paxos/duel"
 
 
 @pytest.mark.long
