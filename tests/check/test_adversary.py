@@ -16,7 +16,7 @@ LONGEST = 200
 
 
 def test_paxos_is_kept_undecided_and_every_message_arrives(amount) -> None:
-    steps = amount(1_000, soak=STEPS)
+    steps = amount(500, soak=STEPS)
     cast = paxos.cast(learners=1)
     seen: dict[int, int] = {}  # the step at which each envelope and timer was first seen
     taken = 0

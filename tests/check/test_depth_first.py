@@ -35,6 +35,7 @@ def both_ways(name: str) -> tuple[Searching, Searching]:
     )
 
 
+@pytest.mark.sample("2PC", "Paxos", "ZAB")
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [

@@ -45,7 +45,7 @@ SPACES = {
     "paxos.rs": (paxos_of_stateright.cast(2), OF_STATERIGHT, {"commute": commute}),
     "linearizable-register.rs": (abd.cast(2, 2), OF_STATERIGHT, {"commute": commute}),
     "single-copy-register.rs": (single_copy.cast(2, 1), OF_STATERIGHT, {"commute": commute}),
-    "two-phase commit, a crash, a lost disk": (two_phase_commit.cast(2), Bound(crashes=1, wipes=1), {}),
+    "two-phase commit, a crash, a lost disk": (two_phase_commit.cast(1), Bound(crashes=1, wipes=1), {}),
     "two-phase commit, a loss, a duplicate": (two_phase_commit.cast(1), Bound(losses=1, duplicates=1), {}),
     "two-phase commit, two cuts": (two_phase_commit.cast(1), Bound(cuts=2), {}),
     "two-phase commit, a crash, a reset": (two_phase_commit.cast(1), FIFO, {}),

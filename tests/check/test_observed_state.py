@@ -67,7 +67,7 @@ def check_answers(cast: Cast, claim: Always, bound: Bound) -> int:
     return sum(answer is not None for _, answer in evaluator.answers)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("two-phase-commit")
 @pytest.mark.parametrize("name", CASTS)
 @settings(max_examples=5)
 @given(crashes=st.integers(0, 1), timeouts=st.none() | st.integers(0, 2))

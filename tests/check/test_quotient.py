@@ -33,7 +33,7 @@ def raised(world: World, by: int) -> World:
     return replace(world, machines=machines, network=replace(world.network, flight=flight), decisions=decisions)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("distinguished")
 @pytest.mark.long
 @pytest.mark.parametrize("cast", CASTS.values(), ids=CASTS)
 @settings(max_examples=20)

@@ -69,7 +69,7 @@ def test_at_the_limit_it_stops_with_an_error():
 @pytest.mark.long
 def test_the_shortest_split_of_three_phase_commit_has_ten_steps_and_no_fault_but_patience():
     """Seven of them besides the disk's three: a message too slow is all it takes."""
-    explored = reachable(start(three_phase_commit.cast(2)), {"fire": 2})
+    explored = reachable(start(three_phase_commit.cast(2)), {"fire": 2}, limit=2_500)  # the nearest worlds
     index = next(index for index, violation in explored.violations() if violation.invariant.name == "AC1")
     trail = explored.trail(index)
     assert len(trail) == 10

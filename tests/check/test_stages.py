@@ -46,8 +46,8 @@ def test_the_trail_leads_through_the_stage_from_the_very_beginning(engine: Any) 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_faults_may_be_kept_for_the_later_stage(engine: Any) -> None:
     played = two_phase_commit.cast(2)
-    whole = explore(played, crashes=1, engine=engine).always().progress
-    staged = explore(played, engine=engine).until(prepared, crashes=1)
+    whole = explore(played, crashes=1, timeouts=1, engine=engine).always().progress
+    staged = explore(played, timeouts=1, engine=engine).until(prepared, crashes=1)
     assert staged.always().progress.distinct < whole.distinct
     reached = staged.sometimes(lambda view: "p1" not in view.processes).story
     assert reached is not None
@@ -58,7 +58,7 @@ def test_faults_may_be_kept_for_the_later_stage(engine: Any) -> None:
 
 @pytest.mark.long
 def test_faults_of_an_earlier_stage_count_for_the_bound() -> None:
-    crashed = explore(two_phase_commit.cast(2), crashes=1).until(lambda view: len(view.processes) < 3)
+    crashed = explore(two_phase_commit.cast(2), crashes=1, timeouts=0).until(lambda view: len(view.processes) < 3)
     assert crashed.always(lambda view: len(view.processes) > 1).proved
 
 

@@ -27,6 +27,7 @@ def committed(view: View) -> bool:
     }
 
 
+@pytest.mark.sample("all willing-cooperative", "all willing-presumed-commit", "p1 unwilling-presumed")
 @pytest.mark.long
 @pytest.mark.parametrize("variant", [name for name in VARIANTS if name != "paxos-commit"])
 @pytest.mark.parametrize("unwilling", [(), ("p1",)], ids=["all willing", "p1 unwilling"])

@@ -77,7 +77,7 @@ SEARCHES = {
 }
 
 
-@pytest.mark.sample("a loss", "FIFO links", "the order of decisions")
+@pytest.mark.sample("FIFO links", "the order of decisions")
 @pytest.mark.long
 @pytest.mark.parametrize("name", SEARCHES)
 def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name: str, forked: list[int]) -> None:

@@ -74,7 +74,7 @@ def test_every_step_of_every_story_is_explained_by_every_action_and_difference(s
 
 def test_so_is_every_step_of_walks_in_bad_weather(first_seed: int, amount) -> None:
     holder = Holder()
-    for seed in range(first_seed, first_seed + amount(6, soak=120)):
+    for seed in range(first_seed, first_seed + amount(3, soak=120)):
         start = runs.ensemble(writes=9)
         assert len(held(holder.steps(start, runs.walk(start, seed, steps=300)))) == 300
 

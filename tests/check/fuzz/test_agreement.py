@@ -155,9 +155,9 @@ def compare_with_a_world(cast: Cast, trail: list[Pick], after: list[tuple[int, A
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["paxos", "zab"])
-def test_a_seed_ends_the_same_with_and_without_the_cache(name: str) -> None:
+def test_a_seed_ends_the_same_with_and_without_the_cache(name: str, amount) -> None:
     cast = protocol(name).cast(**({"writes": 3} if name == "zab" else {}))
-    endings = [[ending(cast, seed, engine) for seed in range(1, 9)] for engine in ENGINES]
+    endings = [[ending(cast, seed, engine) for seed in range(1, 1 + amount(4, soak=8))] for engine in ENGINES]
     assert endings[0] == endings[1] == endings[2]
 
 

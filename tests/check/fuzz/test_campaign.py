@@ -83,6 +83,7 @@ def test_a_menu_contains_only_possible_faults_that_the_protocol_withstands() -> 
         menu_of(paxos.cast(), ["flood"])
 
 
+@pytest.mark.sample("ping", "copies", "transactions", "two-phase", "three-phase", "paxos", "election")
 @pytest.mark.long
 @pytest.mark.parametrize("name", protocols())
 def test_every_kind_of_fault_that_can_strike_does(name: str) -> None:

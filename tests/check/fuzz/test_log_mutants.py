@@ -114,7 +114,7 @@ def casts() -> dict[str, tuple[str, Mutant, set[int]]]:
     return found
 
 
-@pytest.mark.sample(every=12)
+@pytest.mark.sample("zab-[('sync_limit', 2)]")
 @pytest.mark.parametrize("key", casts())
 def test_the_reference_survives_the_seeds_that_killed(key: str, first_seed: int, amount) -> None:
     name, wrong, seeds = casts()[key]

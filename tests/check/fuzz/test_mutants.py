@@ -101,7 +101,7 @@ def played(name: str, mutant: str) -> Cast:
     return cast
 
 
-@pytest.mark.sample(every=6)
+@pytest.mark.sample(every=9)
 @pytest.mark.parametrize(("name", "mutant"), CASES)
 def test_it_is_killed_within_so_many_seeds_and_shrunk_to_so_many_steps(name: str, mutant: str) -> None:
     cast = played(name, mutant)

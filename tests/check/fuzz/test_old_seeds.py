@@ -30,8 +30,9 @@ RECORDED = {
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("engine", [CachedNodes, NodesInPlace])
+@pytest.mark.sample("CachedNodes", "NodesInPlace-paxos", "NodesInPlace-zab")
 @pytest.mark.parametrize("name", RECORDED)
+@pytest.mark.parametrize("engine", [CachedNodes, NodesInPlace])
 def test_old_seeds_give_their_old_runs(name: str, engine: type[NodeEngine]) -> None:
     cast = cast_of(name, {})
     claims = InvariantIndex(cast, (), cast.eventually)

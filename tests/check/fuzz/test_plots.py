@@ -22,13 +22,14 @@ def schedule_of(plot: str) -> Schedule:
 
 @pytest.mark.parametrize("plot", PLOTS)
 def test_right_protocols_withstand_it(plot: str, first_seed: int, amount):
-    for cast in (replicated_log.cast(3, 6), replicated_log.cast(2), raft.cast(5), cast_of("two-phase-commit", {})):
+    casts = cast_of("two-phase-commit", {}), replicated_log.cast(3, 6), replicated_log.cast(2), raft.cast(5)
+    for cast in casts[: amount(2, soak=len(casts))]:
         campaign = Campaign(cast, (), schedule=schedule_of(plot))
         assert campaign.run(range(first_seed, first_seed + amount(1, soak=100))) is None
         assert campaign.statistics.struck[plot]
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("outage", "late-answers", "few-copies")
 @pytest.mark.parametrize("plot", PLOTS)
 def test_a_world_repeats_it(plot: str, first_seed: int):
     doomed = replace(replicated_log.cast(3, 6), eventually=(Invariant("NEVER", "", lambda view: "never"),))

@@ -45,6 +45,7 @@ def fuzz(*words: str) -> Result:
     return CliRunner().invoke(main, ["fuzz", *words])
 
 
+@pytest.mark.sample("CommitsOldTerm", "VoteNotSaved", "ReadsAtLeader", "AppliesTwice", "ResetsTimerEagerly")
 @pytest.mark.long
 @pytest.mark.parametrize("bug", raft_bugs.BUGS, ids=lambda bug: bug.__name__)
 def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: type) -> None:
@@ -62,6 +63,7 @@ def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: 
         assert not as_steps(campaign.cast, failure.trail[:-1])[-1].world.violations(), "it ends at the contradiction"
 
 
+@pytest.mark.sample("aimed", "mixed", "partitions")
 @pytest.mark.long
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_right_raft_survives_every_schedule(name: str, first_seed: int, amount) -> None:

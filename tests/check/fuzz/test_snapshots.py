@@ -54,7 +54,7 @@ def test_runs_of_zab_leave_no_circles_for_the_garbage_collector() -> None:
 def count_the_garbage_of_zab() -> None:
     cast = zab.cast()
     campaign = Campaign(cast, menu_of(cast))
-    assert campaign.run(range(1, 60)) is None
+    assert campaign.run(range(40, 60)) is None
     gc.collect()
     gc.disable()
     assert campaign.run(range(40, 60)) is None

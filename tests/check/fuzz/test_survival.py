@@ -1,6 +1,6 @@
 """The reference protocols with random faults: no claim fails, and something is decided.
 
-`make test` runs the same 300 seeds of each protocol every time; `test_fresh_seeds.py` runs others.
+These are the same seeds every time; `test_fresh_seeds.py` runs others.
 """
 
 from collections.abc import Mapping
@@ -13,7 +13,6 @@ from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.scenarios.catalogue import protocols
 from tests.check.fuzz.loads import aimless, usual_campaign
 
-SEEDS = 300
 FAILED_ONCE = [("election", 8144, {}), ("election", 2231, {"servers": 5, "observers": ("n5",)})]
 
 VARIANTS = [("paxos", {"foresight": True}), ("copies", {"prefer": "availability"})]
@@ -23,11 +22,11 @@ VARIANTS = [("paxos", {"foresight": True}), ("copies", {"prefer": "availability"
 @pytest.mark.sample(every=2)
 @pytest.mark.long
 @pytest.mark.parametrize("name", protocols())
-def test_the_reference_survives(name: str) -> None:
-    campaign = usual_campaign(name)
-    failure = campaign.run(range(1, SEEDS + 1))
+def test_the_reference_survives(name: str, amount) -> None:
+    campaign, seeds = usual_campaign(name), amount(100, soak=300)
+    failure = campaign.run(range(1, seeds + 1))
     assert failure is None, investigate(campaign.cast, failure)
-    assert campaign.statistics.runs == SEEDS
+    assert campaign.statistics.runs == seeds
     assert campaign.statistics.decisions, "a campaign that decides nothing shows nothing"
     assert not [kind for kind in campaign.menu if kind in COUNTED and not campaign.statistics.struck[kind]]
 
